@@ -36,6 +36,7 @@ import (
 	"loggia/node/data/feeds"
 	"loggia/node/member"
 	"loggia/node/router"
+	"loggia/node/takeover"
 )
 
 // clientAPI returns the handler of all APIs that clients use.
@@ -88,6 +89,16 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 
 	managed := p.services.ForV1()
 	managed.Takeover = r.catalogs
+	managed.Adoption = &takeover.Disks{
+		Self:    n.id.Node,
+		State:   n.machine,
+		Reads:   n.reads,
+		Reports: n.proposer,
+		Nodes:   n.roster,
+		Uploads: r.uploads,
+		Local:   r.adopter,
+		Peers:   n.peers,
+	}
 	all := rt.Handler(router.Handlers{
 		Mux:      mux,
 		Verifier: who.WithHosts(),
@@ -179,7 +190,7 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	h := peer.Handler(service, peerOf, log)
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)
 	h = peer.UsableKeysHandler(r.keys.UsableKeys, h)
-	h = peer.EvidenceHandler(r.catalogs, h, log)
+	h = peer.EvidenceHandler(r.catalogs, r.adopter, h, log)
 	h = peer.FlushDownloadsHandler(n.flushDownloadsForPeer, h)
 	h = peer.HostContactsHandler(n.hostContactsForPeer, h, log)
 	h = peer.ActivityHandler(n.segmentForPeer, h)

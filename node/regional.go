@@ -56,6 +56,7 @@ type regional struct {
 
 	claims     *schedule.Claims
 	catalogs   *cataloger.Controller
+	adopter    *scrub.DiskAdopter
 	collector  *gc.Loop
 	checker    *scrub.Checker
 	replicator *replication.Loop
@@ -113,6 +114,7 @@ func (r *regional) loops() map[string]func(context.Context) error {
 		"checks":          r.checker.Run,
 		"read-backs":      r.checker.RunReadBacks,
 		"adoption":        r.checker.RunAdoption,
+		"disk adoption":   r.adopter.Run,
 		"replication":     r.replicator.Run,
 		"imports":         r.importing.Run,
 	}
@@ -340,6 +342,7 @@ func (r *regional) buildMaintenance() {
 		Clock:     n.clock,
 		Log:       n.logger("checking"),
 	})
+	r.adopter = scrub.NewDiskAdopter(r.checker)
 }
 
 func (r *regional) buildReplication() {

@@ -82,6 +82,7 @@ type Services struct {
 		SoftDeleteService
 		SignatureService
 		BootHintService
+		TakeoverWrites
 	}
 	Identity interface {
 		LoginService
@@ -107,6 +108,7 @@ type Services struct {
 	Usage     UsageService
 	Activity  ActivityService
 	Takeover  TakeoverService
+	Adoption  AdoptionService
 }
 
 // ClusterService is what the routes of regions, members and Raft need.

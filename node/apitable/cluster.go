@@ -318,6 +318,34 @@ func (h Handlers) stores() []Route {
 			At:      authz.Root,
 			Handler: jsonIn(h.Manage.DismissLaterChanges),
 		},
+		// These also need the permission of the ordinary write to their resource, which their services check.
+		{
+			Pattern: "POST /v1/takeover/adopt-disk",
+			ID:      "adoptLaterDisk",
+			Summary: "Adopt a later version's disk in place",
+			Mode:    Local,
+			Action:  backupsType + "/action",
+			At:      authz.Root,
+			Handler: jsonInOut(h.Manage.AdoptLaterDisk),
+		},
+		{
+			Pattern: "POST /v1/takeover/withdraw-version",
+			ID:      "withdrawVersion",
+			Summary: "Repeat a lost deletion as a soft deletion",
+			Mode:    Write,
+			Action:  backupsType + "/action",
+			At:      authz.Root,
+			Handler: jsonIn(h.Manage.WithdrawVersion),
+		},
+		{
+			Pattern: "POST /v1/takeover/restore-channel",
+			ID:      "restoreChannel",
+			Summary: "Replace a channel's versions and rollback targets",
+			Mode:    Write,
+			Action:  backupsType + "/action",
+			At:      authz.Root,
+			Handler: jsonIn(h.Manage.RestoreChannel),
+		},
 	}
 }
 

@@ -67,8 +67,8 @@ func TestOpenAPI(t *testing.T) {
 		}
 	}
 	for id := range proxy.pending.Range {
-		// bootstrapOwner succeeds once, and loggia dev has called it. adoptLaterKey succeeds only after a restore.
-		if id != "bootstrapOwner" && id != "adoptLaterKey" {
+		// bootstrapOwner succeeds once, and loggia dev has called it. The adoptions succeed only after a restore.
+		if id != "bootstrapOwner" && id != "adoptLaterKey" && id != "adoptLaterDisk" {
 			t.Errorf("%s never succeeded; add it to testdata/openapi.txt", id)
 		}
 	}

@@ -47,6 +47,13 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	publish("g/os/1.0.0")
 	publish("g/os/2.0.0")
 	publish("g/old/1.0.0")
+	s.ok(t, "channel", "set", "g/old/stable", "1.0.0")
+	signWithNewKey := func() {
+		private, _ := keyFiles(t)
+		s.ok(t, "sign", "g/os/1.0.0", "--key", private)
+	}
+	signWithNewKey()
+	s.ok(t, "image", "update", "g/secret", "--require-encryption")
 	s.ok(t, "channel", "set", "g/os/stable", "1.0.0")
 	s.ok(t, "channel", "set", "g/os/stable", "2.0.0")
 	host := user{environment(filepath.Join(dir, "host"))}
@@ -67,6 +74,14 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	s.ok(t, "version", "revoke", "later/os/1.0.0", "--reason", "withdrawn")
 	s.ok(t, "channel", "set", "g/os/stable", "3.0.0")
 	s.ok(t, "version", "revoke", "g/os/2.0.0", "--reason", "unsafe")
+	signatures := func() []v1.Signature { return read[[]v1.Signature](t, s.user, "signature", "list", "g/os/1.0.0") }
+	s.ok(t, "signature", "delete", "g/os/1.0.0", signatures()[0].ID)
+	signWithNewKey()
+	signature := signatures()[0].ID
+	s.ok(t, "version", "update", "g/os/1.0.0", "--exclude-from-latest")
+	s.ok(t, "image", "update", "g/secret", "--require-encryption=false", "--default-encryption-set", "prod")
+	s.ok(t, "gallery", "update", "g", "--description", "later")
+	s.ok(t, "channel", "delete", "g/old/stable")
 	s.ok(t, "version", "delete", "g/old/1.0.0")
 	s.ok(t, "channel", "set", "g/secret/beta", "2.0.0")
 	awaitContent(t, filepath.Join(dir, "host", "images", "os-stable.raw"), files["g/os/3.0.0"])
@@ -114,7 +129,14 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	s.fails(t, 2, []string{"exclude each other"}, "operator", "takeover", "--apply", "--dismiss")
 	s.fails(t, 3, []string{"no later change"}, "operator", "takeover", "--apply", "nothing")
 	s.fails(t, 5, []string{"1 change left"}, "operator", "takeover", "--apply", "later")
-	t.Log(runScript(t, s.user, home, after[0]))
+	s.fails(t, 5, []string{"changes left"}, "operator", "takeover", "--apply", "g/secret")
+	wantTexts(t, s.ok(t, "operator", "takeover", "g/secret"), "requireEncryption was cleared", "--force")
+	s.ok(t, "operator", "takeover", "--apply", "--force", "g/secret", "--config", s.conf[regions[0]])
+	applied := runScript(t, s.user, home, after[0])
+	wantTexts(t, applied, "Tokens, roles, shares", "settings g applied", "settings g/os/1.0.0 applied")
+	if got := signatures(); strings.Contains(applied, "warning") || len(got) != 1 || got[0].ID != signature {
+		t.Errorf("the signatures are %+v after:\n%s", got, applied)
+	}
 	if out := runScript(t, s.user, home, after[1]); strings.Contains(out, "warning") {
 		t.Errorf("changes remain:\n%s", out)
 	}
@@ -132,9 +154,13 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 			same(t, out, files[want])
 		}
 	}
-	for _, name := range []string{"g/os/2.0.0", "g/old/1.0.0", "later/os/1.0.0"} {
+	for _, name := range []string{"g/os/2.0.0", "later/os/1.0.0"} {
 		s.fails(t, 5, []string{"revoked"}, "pull", name, "-o", out)
 	}
+	s.fails(t, 3, nil, "pull", "g/old/1.0.0", "-o", out)
+	s.ok(t, "version", "restore", "g/old/1.0.0")
+	s.ok(t, "pull", "g/old/1.0.0", "-o", out)
+	same(t, out, files["g/old/1.0.0"])
 	s.awaitText(t, "3.0.0", "host", "list", "g/os/stable")
 	awaitContent(t, filepath.Join(dir, "host", "images", "os-stable.raw"), files["g/os/3.0.0"])
 	eventually(t, "the problem to end", func() error {

@@ -12,11 +12,13 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/blobstore"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
@@ -58,6 +60,7 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 	s.audit()
 	<-time.After(time.Minute) // the catalogs catch up
 	rescued, released := s.rescueEverything(), s.channelVersions()
+	settings := s.visibleSettings()
 	for range 1 + s.rand.IntN(2) {
 		n := min(s.rand.IntN(2*len(backups)), len(backups)-1) // After the newest, the least garbage is unexplained.
 		s.note("restoring backup %d of %d", n+1, len(backups))
@@ -72,16 +75,29 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 		backups = append(backups, s.takeBackup())
 	}
 
+	stored := s.dataPacks()
 	s.takeOver()
 	for _, v := range s.everyVersion() {
 		if current, exists := s.model[v.id].(version); exists && current.intact() {
 			s.checkTakenOver(current)
 		} else {
 			v.revoked = "withdrawn"
+			s.checkNotRevokedInstead(v, rescued)
 			s.deny(s.ownPull(v), v.content, false)
 		}
 	}
 	s.checkChannelsTakenOver(released)
+	now := s.visibleSettings()
+	for name, want := range settings {
+		if now[name] != want {
+			s.violate(documented, "%s has %s after the takeover, and had %s", name, now[name], want)
+		}
+	}
+	for key := range s.dataPacks() {
+		if !stored[key] {
+			s.violate(documented, "the takeover has stored data again, in %s", key)
+		}
+	}
 	s.eventually(truthful, s.operator, s.nodeIn(), "see the problems end", func(ctx context.Context, c *session) error {
 		status, err := c.Status(ctx)
 		left := slices.IndexFunc(status.Problems, func(p v1.Problem) bool { return p.Check == "takeover" || p.Check == "encryption" })
@@ -156,13 +172,78 @@ func (s *sim) liveHistory() (backups [][]byte) {
 		op.run(s)
 		<-time.After(time.Duration(s.rand.IntN(3000)) * time.Millisecond)
 	}
+	maps.Copy(s.model, hidden)
+	var releases []version
+	for range 4 {
+		releases = append(releases, publishNew(false, s.uniqueData()))
+	}
+	s.audit()
+	s.releaseToEdge(releases[0], releases[1])
 	backups = append(backups, s.takeBackup())
 
-	maps.Copy(s.model, hidden)
+	s.changeSettings(releases[1], releases[2])
+	s.deleteVersion(releases[3])
 	s.revoke(doomed)
 	publishNew(false, s.uniqueData())
 	s.retireKeys(s.regionNames()[0])
 	return backups
+}
+
+// releaseToEdge moves a channel that the model does not have.
+func (s *sim) releaseToEdge(versions ...version) {
+	for _, v := range versions {
+		s.must(v.owner.user, "release "+v.String(), func(ctx context.Context, c *session) error {
+			_, err := c.SetChannel(ctx, v.gallery, v.image, "edge", v1.ChannelRequest{Version: v.name, Regions: v.regions[:1]}, client.Precondition{})
+			return err
+		})
+	}
+}
+
+// changeSettings undoes the release of one version and excludes it, and releases another after adding all regions to it.
+func (s *sim) changeSettings(bad, good version) {
+	var targets []v1.TargetRegion
+	for _, region := range s.regionNames() {
+		targets = append(targets, v1.TargetRegion{Name: region})
+	}
+	s.must(bad.owner.user, "change settings", func(ctx context.Context, c *session) error {
+		var always client.Precondition
+		_, undone := c.RollbackChannel(ctx, bad.gallery, bad.image, "edge", v1.ChannelRollback{}, always)
+		_, excluded := c.PatchVersion(ctx, bad.gallery, bad.image, bad.name, v1.VersionPatch{ExcludeFromLatest: new(true)}, always)
+		_, widened := c.PatchVersion(ctx, good.gallery, good.image, good.name, v1.VersionPatch{TargetRegions: &targets}, always)
+		_, described := c.PatchImage(ctx, good.gallery, good.image, v1.ImagePatch{Description: new("later")}, always)
+		return errors.Join(undone, excluded, widened, described)
+	})
+	good.regions = s.regionNames()
+	s.model[good.id] = good
+	s.releaseToEdge(good)
+}
+
+// visibleSettings returns what the API shows of the intact versions, their definitions and the channel edge.
+func (s *sim) visibleSettings() map[string]string {
+	shown := map[string]string{}
+	for _, v := range all(s, version.intact) {
+		s.must(v.owner.user, "read the settings of "+v.String(), func(ctx context.Context, c *session) error {
+			got, err := c.Version(ctx, v.gallery, v.image, v.name, "")
+			image, imageErr := c.Image(ctx, v.gallery, v.image)
+			edge, _ := c.Channel(ctx, v.gallery, v.image, "edge") // only one definition has it
+			shown[v.id] = fmt.Sprintf("excluded: %t, %d regions, description %q, edge %+v",
+				got.ExcludeFromLatest, len(got.TargetRegions), image.Description, edge.Regions)
+			return errors.Join(err, imageErr)
+		})
+	}
+	return shown
+}
+
+// dataPacks returns the keys of the packs with image data in the first region, where each history publishes a later version.
+func (s *sim) dataPacks() map[string]bool {
+	keys := map[string]bool{}
+	s.require(s.regions[s.regionNames()[0]].store.List(s.t.Context(), "", "", func(i blobstore.Info) error {
+		if strings.Contains(i.Key, "/p/") {
+			keys[i.Key] = true
+		}
+		return nil
+	}))
+	return keys
 }
 
 // uniqueData returns a sparse disk that shares no chunk with another.
@@ -292,7 +373,9 @@ func (s *sim) resolveConflicts(operator *session) {
 	list, err := operator.LaterChanges(s.t.Context())
 	s.require(err)
 	for _, v := range all(s, version.live) {
-		concerns := func(c v1.LaterChange) bool { return c.Conflict != "" && c.Subscription+":"+c.Name == v.catalogName() }
+		concerns := func(c v1.LaterChange) bool {
+			return c.Conflict != "" && c.Kind != v1.LaterSettings && c.Subscription+":"+c.Name == v.catalogName()
+		}
 		if !slices.ContainsFunc(list.Value, concerns) {
 			continue
 		}
@@ -317,6 +400,17 @@ func (s *sim) openAllStores(ctx context.Context) (*rescue.Rescue, error) {
 		o.Keys = append(o.Keys, own.Keys...)
 	}
 	return rescue.Open(ctx, o)
+}
+
+// checkNotRevokedInstead requires that a version which no catalog had any more is deleted, because hosts remove a revoked one.
+func (s *sim) checkNotRevokedInstead(v version, rescued map[string]string) {
+	if slices.ContainsFunc(s.regionNames(), func(region string) bool { return rescued["state of "+v.catalogName()+" in "+region] != "" }) {
+		return
+	}
+	got, err := s.session(v.owner.user, s.nodeIn()).Version(s.t.Context(), v.gallery, v.image, v.name, "")
+	if !is(err, gallery.ErrNotFound) {
+		s.violate(documented, "the deleted version %s is back, with the revocation %+v: %v", v, got.Revocation, err)
+	}
 }
 
 func (s *sim) checkTakenOver(v version) {

@@ -54,7 +54,7 @@ type Options struct {
 	Region  gallery.RegionName
 	State   raftclient.State
 	Reads   Reads
-	Nodes   schedule.Liveness
+	Nodes   schedule.Roster
 	Stores  Stores
 	History History // may be nil
 	Keys    Keyring

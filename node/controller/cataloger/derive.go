@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
+	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -24,13 +25,13 @@ type source struct {
 func (s source) entry(v *state.View) catalog.Entry {
 	switch {
 	case s.gallery != nil:
-		return catalog.Entry{Gallery: describeGallery(s.gallery)}
+		return catalog.Entry{Gallery: describeGallery(s.gallery), Changed: s.gallery.Updated}
 	case s.definition != nil:
 		definition := describeDefinition(v, s.definition)
 		definition.EncryptedDomains = s.encrypted
-		return catalog.Entry{Definition: definition}
+		return catalog.Entry{Definition: definition, Changed: s.definition.Updated}
 	case s.version != nil:
-		return catalog.Entry{Version: describeVersion(v, s.version, describeDisks(v, s.version))}
+		return catalog.Entry{Version: describeVersion(v, s.version, describeDisks(v, s.version)), Changed: s.version.Updated}
 	}
 	return catalog.Entry{DataKey: s.dataKey, Head: s.head}
 }
@@ -189,6 +190,7 @@ func (d *deriver) add(subject catalog.Subject, from source) {
 // put records the desired entry of a subject with its checksum. The checksum includes the cluster's generation, so that
 // a recovered cluster rewrites all entries that it knows.
 func (d *deriver) put(subject catalog.Subject, from source, e catalog.Entry) {
+	e.Changed = time.Time{}
 	text, _ := json.Marshal(e) // if it fails, so does the entry's write, which reports it
 	generation := strconv.FormatUint(d.cluster.Generation, 10)
 	d.entries[subject] = wanted{from, catalog.HashOf(d.salt(subject.Domain), string(subject.Domain), generation, string(text))}

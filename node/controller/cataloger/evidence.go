@@ -1,6 +1,7 @@
 package cataloger
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -29,7 +30,7 @@ type evidence struct {
 
 func newEvidence() *evidence { return &evidence{busy: make(chan struct{}, 1)} }
 
-// record holds the parts of an earlier generation's entry that the judge needs. The rest is dropped to save memory.
+// record is an earlier generation's entry. Except for a data key, it has the content only if the entry is later.
 type record struct {
 	key catalog.Key
 	// later is true if the entry was written from a cluster state that the recovered state does not include, or if that
@@ -37,9 +38,11 @@ type record struct {
 	later  bool
 	writer catalog.Writer
 	fault  error // why a later entry cannot be read
+	// changed is when the settings were last written. For an entry that does not say so, it is an upper bound.
+	changed time.Time
 
 	version    *catalog.Version
-	signatures int
+	gallery    *catalog.Gallery
 	definition *catalog.Definition
 	dataKey    *catalog.DataKey
 }
@@ -150,6 +153,10 @@ func (e *evidence) summarize(r reading) *catalog.Recovery {
 	out.Inherited = e.headKey.Generation
 	out.Included = includedUntil(out, r)
 	e.noteFork(&out, r)
+	out.Regions = nil
+	for _, region := range r.view.Regions() {
+		out.Regions = append(out.Regions, region.Name)
+	}
 
 	// Look for dropped versions only if the head is newer than the recovered state. A head with the same time as that
 	// state may be slightly older, and lack the newest version for that reason.
@@ -278,7 +285,7 @@ func (e *evidence) readEarlier(ctx context.Context, r reading, out *verdict) ([]
 	return records, nil
 }
 
-// readRecord reads an entry into a record. It skips gallery entries, and entries whose key shows that the recovered
+// readRecord reads an entry into a record. It skips the entries whose key shows that the recovered
 // state includes them, except for data keys. It returns an error only if the store fails or ctx ends. An entry that
 // cannot be read or decrypted gets a fault in its record instead.
 func readRecord(ctx context.Context, r reading, out *verdict, k catalog.Key) (record, error) {
@@ -289,7 +296,7 @@ func readRecord(ctx context.Context, r reading, out *verdict, k catalog.Key) (re
 		certain = true
 	}
 	rec := record{key: k, later: later || !certain}
-	if !rec.later && k.Kind != catalog.KindDataKey || k.Kind == catalog.KindGallery {
+	if !rec.later && k.Kind != catalog.KindDataKey {
 		return rec, nil
 	}
 
@@ -323,21 +330,14 @@ func (rec *record) fill(e catalog.Entry) {
 	if !rec.later {
 		return
 	}
-	nameOf := func(r catalog.Resource) catalog.Resource {
-		return catalog.Resource{Subscription: r.Subscription, Name: r.Name, Created: r.Created}
-	}
-	if d := e.Definition; d != nil {
-		rec.definition = &catalog.Definition{Resource: nameOf(d.Resource), Channels: d.Channels}
-	}
-	if v := e.Version; v != nil {
-		rec.signatures = len(v.Signatures)
-		rec.version = &catalog.Version{
-			Resource:   nameOf(v.Resource),
-			Disks:      v.Disks,
-			Revocation: v.Revocation,
-			Deleted:    v.Deleted,
-		}
-	}
+	rec.changed = cmp.Or(e.Changed, e.Time)
+	rec.gallery = e.Gallery
+	rec.definition = e.Definition
+	rec.version = e.Version
+}
+
+func (rec *record) entry() catalog.Entry {
+	return catalog.Entry{Gallery: rec.gallery, Definition: rec.definition, Version: rec.version}
 }
 
 func read(ctx context.Context, s blobstore.Store, k catalog.Key, dataKey *frame.Key) (catalog.Entry, error) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"loggia/api/resource"
 	v1 "loggia/api/v1"
@@ -29,6 +30,10 @@ type verdict struct {
 	// unknown lists, for each domain, the entries of versions whose data the cluster state does not account for.
 	// Garbage collection would delete that data, so it must not run in these domains.
 	unknown map[gallery.Domain][]catalog.Key
+	// unknownNames has the names of those versions, as far as their entries are readable and belong to the default tenant.
+	unknownNames map[gallery.Domain][]string
+	// laterReplicas has the domains in which a pending change of settings concerns a replica that the state lacks.
+	laterReplicas map[gallery.Domain]bool
 	// moves has the entries which show that a version has left another store, and the version of each.
 	moves map[catalog.Key]v1.LaterChange
 	// laterKeys has the wrapped keys that the cluster can adopt.
@@ -54,6 +59,8 @@ type judge struct {
 	newcomers  map[gallery.VersionRef]resource.Finding // later versions that the state lacks, or has with other content
 	confirmed  map[gallery.VersionRef]bool             // versions of the cluster that were published again later, with the same content
 	unreadable map[gallery.Domain][]record
+	lastChange map[resourceName]time.Time         // according to any later entry
+	describers map[resourceName][]gallery.StoreID // see describedBy
 }
 
 func newJudge(r reading, out *verdict) *judge {
@@ -66,6 +73,7 @@ func newJudge(r reading, out *verdict) *judge {
 		newcomers:  map[gallery.VersionRef]resource.Finding{},
 		confirmed:  map[gallery.VersionRef]bool{},
 		unreadable: map[gallery.Domain][]record{},
+		lastChange: map[resourceName]time.Time{},
 	}
 	j.dismissed = slices.Contains(j.cluster.Dismissed, r.storeID)
 	for _, k := range r.listed {
@@ -74,6 +82,8 @@ func newJudge(r reading, out *verdict) *judge {
 		}
 	}
 	out.unknown = map[gallery.Domain][]catalog.Key{}
+	out.unknownNames = map[gallery.Domain][]string{}
+	out.laterReplicas = map[gallery.Domain]bool{}
 	out.moves = map[catalog.Key]v1.LaterChange{}
 	out.laterKeys = map[gallery.Domain]*catalog.DataKey{}
 	return j
@@ -82,6 +92,7 @@ func newJudge(r reading, out *verdict) *judge {
 // decide fills in the verdict. The records are ordered from oldest to newest.
 func (j *judge) decide(ctx context.Context, records []record) {
 	for _, rec := range records {
+		j.noteChangeTimes(rec)
 		switch {
 		case !rec.later:
 		case rec.fault != nil:
@@ -95,6 +106,7 @@ func (j *judge) decide(ctx context.Context, records []record) {
 
 	// Channels come after the versions, whose revocations decide what a channel serves.
 	for _, rec := range records {
+		j.judgeSettings(rec)
 		if rec.definition != nil {
 			j.judgeChannels(rec)
 		}
@@ -137,6 +149,9 @@ func (j *judge) protect(rec record, domains ...gallery.Domain) {
 	slices.Sort(domains)
 	for _, domain := range slices.Compact(domains) {
 		j.unknown[domain] = append(j.unknown[domain], rec.key)
+		if rec.version != nil && domain.Tenant() == j.cluster.Tenant {
+			j.unknownNames[domain] = append(j.unknownNames[domain], rec.version.Name)
+		}
 	}
 }
 

@@ -2,8 +2,8 @@ package cataloger
 
 import (
 	"cmp"
-	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,15 +46,17 @@ func (j *judge) hasNewcomer(image gallery.ImageRef) bool {
 func (j *judge) judgeChannel(rec record, image gallery.ImageRef, later catalog.Channel) {
 	own := j.view.Channel(image, gallery.ChannelName(later.Name))
 	moved := cmp.Or(later.Moved, rec.writer.Time) // release 0.7.0 did not record Moved; the entry's time is an upper bound
-	if j.recovery.Outdated(rec.writer, moved) {
+	if j.outdated(rec, later.Name, moved) {
 		return
 	}
 	change := &v1.LaterChannelState{Created: own == nil}
 	f := finding(v1.LaterChannel, image.Subscription, rec.definition.Name+"/"+later.Name, "")
 	var details []string
 	if own == nil {
-		own = &gallery.Channel{}
+		own = &gallery.Channel{Image: image}
 		details = append(details, "it was created")
+	} else {
+		f.ETag = strconv.FormatUint(own.ETag, 10)
 	}
 
 	switch {
@@ -62,25 +64,22 @@ func (j *judge) judgeChannel(rec record, image gallery.ImageRef, later catalog.C
 	case own.RequiredKey == "":
 		change.RequiredKey = later.RequiredKey
 		details = append(details, "it requires a signature")
-	case own.ETag < j.cluster.Generation:
+	default:
 		details = append(details, "its required key was changed")
 		f.Conflict = "a store cannot replace a required key; change it with loggia channel set, or dismiss the change"
 	}
 
 	if known := j.lastRecoveredMove(own); !moved.Before(known) {
-		var conflict string
-		change.Moves, conflict = j.planMoves(image, own, later)
-		if len(change.Moves) > 0 && !j.recovery.Witnessed(rec.writer, known) {
-			conflict = "it was moved in a cluster from an older backup; move it with loggia channel set, or dismiss the change"
+		plan := j.planChannel(image, own, later)
+		if len(plan.details) > 0 {
+			change.Moves = plan.moves
+			change.Stacks = plan.stacks
+			if !j.recovery.Witnessed(rec.writer, known) {
+				plan.conflict = "it was moved in a cluster from an older backup; move it with loggia channel set, or dismiss the change"
+			}
 		}
-		f.Conflict = cmp.Or(f.Conflict, conflict)
-	}
-	for _, move := range change.Moves {
-		where := ""
-		if move.Region != "" {
-			where = " in " + move.Region
-		}
-		details = append(details, "it was moved to "+cmp.Or(move.Version, "no version")+where)
+		details = append(details, plan.details...)
+		f.Conflict = cmp.Or(f.Conflict, plan.conflict)
 	}
 
 	f.Detail = strings.Join(details, "; ")
@@ -88,6 +87,7 @@ func (j *judge) judgeChannel(rec record, image gallery.ImageRef, later catalog.C
 	f.Channel = change
 	movedBack := afterRecovery(j.view, later.Moved) && !afterRecovery(j.view, lastMove(own))
 	if !f.Agrees || movedBack {
+		f.Holders = j.describedBy(rec.definition.Resource)
 		j.report(rec, f)
 	}
 }
@@ -100,65 +100,6 @@ func (j *judge) lastRecoveredMove(c *gallery.Channel) time.Time {
 		}
 	}
 	return time.Time{}
-}
-
-// planMoves returns the moves that make the cluster's channel serve the same versions as the channel in a later entry.
-// A move for all regions comes first, followed by the moves for regions that had been moved separately. If the moves
-// cannot be applied, conflict explains why or what to do.
-func (j *judge) planMoves(image gallery.ImageRef, own *gallery.Channel,
-	later catalog.Channel) (moves []v1.LaterChannelMove, conflict string) {
-	separate := slices.Collect(maps.Keys(later.Regional))
-	for _, stack := range own.Regional {
-		separate = append(separate, stack.Region)
-	}
-	separate = slices.DeleteFunc(separate, func(region gallery.RegionName) bool { return j.view.Region(region) == nil })
-	slices.Sort(separate)
-
-	common, _ := j.served(image, later.Versions)
-	movedAll := false
-	for _, region := range slices.Concat([]gallery.RegionName{""}, slices.Compact(separate)) {
-		target, _ := j.served(image, later.In(region))
-		current, previous := j.served(image, numbers(own.Stack(region)))
-		if movedAll {
-			current = common
-			previous = ""
-		}
-		newcomer := j.newcomers[numberKey(image, target)]
-		if target == current && newcomer.Kind == "" || j.movedByOperator(own, region, common) {
-			continue
-		}
-
-		switch {
-		case target == "":
-			conflict = "roll the channel back or delete it, or dismiss the change"
-		case newcomer.Conflict != "":
-			conflict = "its version " + target + " has a conflict"
-		}
-		moves = append(moves, v1.LaterChannelMove{
-			Version:  target,
-			Region:   string(region),
-			Rollback: target == previous && (region != "" || len(own.Regional) == 0),
-		})
-		movedAll = movedAll || region == ""
-	}
-	return moves, conflict
-}
-
-// served returns the first two versions of a stack that are not revoked, in the cluster or according to the store.
-func (j *judge) served(image gallery.ImageRef, stack []string) (current, previous string) {
-	for _, number := range stack {
-		key := numberKey(image, number)
-		row := j.view.VersionByNumber(key)
-		revokedInCluster := row != nil && j.view.Revocation(row.Ref) != nil && j.newcomers[key].Kind == ""
-		switch {
-		case revokedInCluster || j.revoked[key]:
-		case current != "":
-			return current, number
-		default:
-			current = number
-		}
-	}
-	return current, ""
 }
 
 func numberKey(image gallery.ImageRef, number string) gallery.VersionRef {

@@ -24,13 +24,18 @@ func (j *judge) judgeVersion(rec record) {
 
 	_, described := j.want.entries[rec.key.Subject]
 	switch {
-	case catalog.SameContent(disks, entry.Disks) && (domainOf(disks).Encrypted() || !entry.Encrypted()):
+	case hasContentOf(disks, entry):
 		j.judgeKnownVersion(rec, row, deleted, disks)
 	case j.current[rec.key.Subject] && !described: // this generation has known the version, and has deleted it
 	case j.revokedAndDeleted(ref, rec):
 	default:
 		j.judgeUnknownVersion(rec, ref, row, deleted)
 	}
+}
+
+// hasContentOf reports whether some disks have an entry's content, and are encrypted if that is.
+func hasContentOf(disks []catalog.Disk, entry *catalog.Version) bool {
+	return catalog.SameContent(disks, entry.Disks) && (domainOf(disks).Encrypted() || !entry.Encrypted())
 }
 
 // revokedAndDeleted reports whether the cluster has deleted a revoked version with an entry's name and content, after
@@ -115,8 +120,7 @@ func (j *judge) judgeKnownVersion(rec record, row *gallery.ImageVersion, deleted
 	imported := !row.Created.Equal(entry.Created)
 	switch {
 	case !entry.Deleted.IsZero():
-		if !imported && j.needsWithdrawal(row) && !j.recovery.Outdated(rec.writer, entry.Deleted) {
-			j.revoked[nameKey(row.Ref)] = true
+		if !imported && j.needsWithdrawal(row, entry.Revocation) && !j.recovery.Outdated(rec.writer, entry.Deleted) {
 			deletedOn := printable.Time(entry.Deleted)
 			j.report(rec, finding(v1.LaterDeletion, entry.Subscription, entry.Name, "it was soft-deleted on %s", deletedOn))
 		}
@@ -124,7 +128,7 @@ func (j *judge) judgeKnownVersion(rec record, row *gallery.ImageVersion, deleted
 	case imported && !readable(j.view, row):
 		j.report(rec, versionFinding(entry, "the cluster's copy of it is not readable"))
 		j.protectDisks(rec)
-	case rec.signatures > len(j.view.Signatures(row.Ref)):
+	case len(entry.Signatures) > len(j.view.Signatures(row.Ref)):
 		j.report(rec, versionFinding(entry, "it has a signature that the cluster lacks"))
 	}
 
@@ -163,7 +167,13 @@ func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *
 		}
 		j.revoked[nameKey(row.Ref)] = true
 		j.report(rec, f)
-	case entry.Revocation != nil, own == nil, deleted != nil:
+	case own == nil, deleted != nil:
+	case entry.Revocation != nil:
+		if later := entry.Revocation; later.Reason != own.Reason && later.Time.After(own.Time) && !afterRecovery(j.view, own.Time) {
+			f := finding(v1.LaterRevocation, entry.Subscription, entry.Name, "it was revoked again: %s", later.Reason)
+			f.Reason = later.Reason
+			j.report(rec, f)
+		}
 	case !afterRecovery(j.view, own.Time) && j.recovery.Witnessed(rec.writer, own.Time):
 		f := finding(v1.LaterRevocation, entry.Subscription, entry.Name, "its revocation was undone")
 		f.Conflict = "a store cannot undo a revocation; run loggia version revoke --undo, or dismiss it"
@@ -172,11 +182,14 @@ func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *
 }
 
 // needsWithdrawal reports whether the cluster must still stop serving a version whose deletion the recovery has lost.
-// It returns false if the cluster has deleted or revoked the version. It also returns false if an operator has undone a
-// revocation since the recovery, which is a decision to keep the version.
-func (j *judge) needsWithdrawal(row *gallery.ImageVersion) bool {
-	return j.view.Version(row.Ref) != nil && j.view.Revocation(row.Ref) == nil &&
-		state.RevocationUndone(j.view, row.Ref) < j.cluster.Generation
+// It returns false if an operator has since deleted, restored or revoked the version, or has undone its revocation. A
+// revocation that only repeats the lost one, which may be nil, is no such decision.
+func (j *judge) needsWithdrawal(row *gallery.ImageVersion, lost *catalog.Revocation) bool {
+	own := j.view.Revocation(row.Ref)
+	revoked := own != nil && afterRecovery(j.view, own.Time)
+	repeated := revoked && lost != nil && lost.Reason == own.Reason
+	kept := max(row.Restored, state.RevocationUndone(j.view, row.Ref)) >= j.cluster.Generation
+	return j.view.Version(row.Ref) != nil && !kept && revoked == repeated
 }
 
 // judgeDropped reports the versions that the recovered state has in this store, although the later catalog lacked them.
@@ -191,7 +204,7 @@ func (j *judge) judgeDropped() {
 
 	j.recovery.Dropped = nil
 	for subject, w := range j.want.entries {
-		if w.version == nil || !dropped[subject.ID] || !j.needsWithdrawal(w.version) || j.confirmed[nameKey(w.version.Ref)] {
+		if w.version == nil || !dropped[subject.ID] || !j.needsWithdrawal(w.version, nil) || j.confirmed[nameKey(w.version.Ref)] {
 			continue
 		}
 		j.recovery.Dropped = append(j.recovery.Dropped, subject.ID)
@@ -202,9 +215,7 @@ func (j *judge) judgeDropped() {
 		f.Holders = holdersOf(describeDisks(j.view, w.version))
 		if j.recovery.Incomplete {
 			f.Detail = "its entry is missing"
-			f.Conflict = "the catalog may lack it for another reason than a deletion; revoke it, or dismiss the change"
-		} else {
-			j.revoked[nameKey(ref)] = j.revoked[nameKey(ref)] || j.newcomers[nameKey(ref)].Kind == ""
+			f.Conflict = "the catalog may lack it for another reason than a deletion; delete it, or dismiss the change"
 		}
 		j.findings = append(j.findings, f)
 	}

@@ -8,13 +8,49 @@ import (
 	"loggia/api/resource"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/node/data/catalog"
 )
 
 // storeReport is the response of one store's node.
 type storeReport struct {
 	resource.Evidence
-	store *gallery.Store
-	err   error
+	store     *gallery.Store
+	err       error
+	dismissed bool // so it was not asked
+
+	// merge derives these from the findings.
+	unreadable bool                  // some of its later entries
+	dropped    map[resourceName]bool // the versions that it has dropped, with their definitions and galleries
+}
+
+func (r *storeReport) summarize() {
+	r.dropped = map[resourceName]bool{}
+	for _, f := range r.Findings {
+		r.unreadable = r.unreadable || f.Kind == v1.LaterUnreadable
+		if f.Kind != v1.LaterDeletion || f.Agrees {
+			continue
+		}
+		for name := resourceOf(f.LaterChange); name.Name != ""; name.Name = name.Parent() {
+			r.dropped[nameOf(name, "")] = true
+		}
+	}
+}
+
+// resourceOf returns the name of the catalog entry that records a change.
+func resourceOf(c v1.LaterChange) catalog.Resource {
+	r := catalog.Resource{Subscription: gallery.SubscriptionID(c.Subscription), Name: c.Name}
+	if c.Kind == v1.LaterChannel {
+		r.Name = r.Parent()
+	}
+	return r
+}
+
+// mayOmit reports whether the store may know more about a change than it has reported.
+func (r *storeReport) mayOmit(c v1.LaterChange) bool {
+	cut := (r.More > 0 || len(r.Findings) >= maxFindings) && len(r.Findings) > 0
+	beyond := cut && compareChanges(r.Findings[len(r.Findings)-1].LaterChange, c) < 0
+	unread := r.err != nil || r.dismissed
+	return unread || r.unreadable || beyond
 }
 
 // witness is a finding together with the store that reported it.
@@ -25,7 +61,9 @@ type witness struct {
 
 // kindOrder is the order in which changes are listed. Changes that stop a version from being served come first, and
 // versions come before the channels that refer to them.
-var kindOrder = []string{v1.LaterKey, v1.LaterRevocation, v1.LaterDeletion, v1.LaterVersion, v1.LaterChannel, v1.LaterUnreadable}
+var kindOrder = []string{
+	v1.LaterKey, v1.LaterRevocation, v1.LaterDeletion, v1.LaterVersion, v1.LaterSettings, v1.LaterChannel, v1.LaterUnreadable,
+}
 
 // compareChanges returns 0 for two findings about the same change.
 func compareChanges(a, b v1.LaterChange) int {
@@ -41,10 +79,11 @@ func compareChanges(a, b v1.LaterChange) int {
 // have been offline before the cluster was lost.
 func merge(reports []storeReport) (changes []v1.LaterChange) {
 	var all []witness
-	for _, r := range reports {
+	for i, r := range reports {
 		if r.err != nil {
 			continue
 		}
+		reports[i].summarize()
 		for _, f := range r.Findings {
 			all = append(all, witness{f, r.store})
 		}
@@ -87,6 +126,11 @@ func mergeOne(same []witness, reports []storeReport) (v1.LaterChange, bool) {
 		if same[i].Agrees {
 			markObsolete(&change, "store "+same[i].store.Path()+" knows that it was moved back")
 		}
+		fallthrough
+	case v1.LaterSettings:
+		if newer := agreesLater(differing, reports); newer != nil {
+			markObsolete(&change, "store "+newer.Path()+" has a newer catalog, which agrees with the cluster")
+		}
 	case v1.LaterDeletion:
 		mergeDeletion(&change, same, differing, reports)
 	case v1.LaterRevocation, v1.LaterVersion:
@@ -110,6 +154,22 @@ func markObsolete(change *v1.LaterChange, why string) {
 	change.Conflict = ""
 	change.Detail = why
 	change.Channel = nil
+	change.Settings = nil
+}
+
+// agreesLater returns a store that has described the same resource, and reports no difference although its catalog is newer
+// than all those that do. It returns nil if there is none.
+func agreesLater(differing []witness, reports []storeReport) *gallery.Store {
+	newest := differing[0]
+	if slices.ContainsFunc(differing, func(w witness) bool { return w.Generation != newest.Generation }) {
+		return nil
+	}
+	for _, r := range silentAndNewer(differing, reports) {
+		if r.Settings && !r.dropped[nameOf(resourceOf(newest.LaterChange), "")] {
+			return r.store
+		}
+	}
+	return nil
 }
 
 // mergeDeletion decides whether a version that is missing from some catalogs was really deleted. It marks the deletion
@@ -130,14 +190,18 @@ func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []
 	change.Detail = unexplained[max(certain, 0)].Detail
 	change.Conflict = unexplained[max(certain, 0)].Conflict
 
-	// A takeover revokes a deleted version, and hosts then remove it, so a move must not be mistaken for a deletion.
-	// Report a conflict if a store that could show a move was not read.
-	for _, r := range reports {
-		mayExplain := func(w witness) bool { return slices.Contains(w.Holders, r.store.ID) }
-		if r.err != nil && change.Conflict == "" && !slices.ContainsFunc(unexplained, func(w witness) bool { return !mayExplain(w) }) {
-			change.Conflict = "store " + r.store.Path() + " was not read, and may know that the version has only moved; " +
-				"start its node or remove it, or revoke the version"
+	// Only a soft deletion is recorded in an entry. Any other is inferred from a missing entry, and the version may instead
+	// have moved to any store, even to one that did not hold it in the recovered state.
+	if change.Conflict != "" || slices.ContainsFunc(unexplained, func(w witness) bool { return len(w.Holders) == 0 }) {
+		return
+	}
+	if i := slices.IndexFunc(reports, func(r storeReport) bool { return r.mayOmit(*change) }); i >= 0 {
+		advice := "delete the version, or dismiss the change"
+		if reports[i].err != nil {
+			advice = "start its node or remove it, or delete the version"
 		}
+		change.Detail = "its entry is missing"
+		change.Conflict = "store " + reports[i].store.Path() + " was not read in full, and the version may only have moved there; " + advice
 	}
 }
 
@@ -145,10 +209,15 @@ func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []
 // held the version, and whose catalog lacks it although that catalog is newer than all those that have it. It returns
 // nil if there is no such store.
 func droppedBy(differing []witness, reports []storeReport) *gallery.Store {
-	newest := differing[0]
-	if !newest.Missing {
-		return nil
+	if newer := silentAndNewer(differing, reports); differing[0].Missing && len(newer) > 0 {
+		return newer[0].store
 	}
+	return nil
+}
+
+// silentAndNewer returns the holders that do not report a change, and whose catalogs are newer than all those that do.
+func silentAndNewer(differing []witness, reports []storeReport) (silent []storeReport) {
+	newest := differing[0]
 	reportsIt := func(r storeReport) bool {
 		return slices.ContainsFunc(differing, func(w witness) bool { return w.store.ID == r.store.ID })
 	}
@@ -160,12 +229,11 @@ func droppedBy(differing []witness, reports []storeReport) *gallery.Store {
 	}
 
 	for _, r := range reports {
-		unreadable := func(f resource.Finding) bool { return f.Kind == v1.LaterUnreadable }
-		unsure := r.err != nil || r.More > 0 || slices.ContainsFunc(r.Findings, unreadable)
 		newer := r.Generation == newest.Generation && r.Index > lastSeen
-		if newer && !unsure && !reportsIt(r) && slices.Contains(newest.Holders, r.store.ID) {
-			return r.store
+		lacksIt := !r.mayOmit(newest.LaterChange) && !reportsIt(r)
+		if newer && lacksIt && slices.Contains(newest.Holders, r.store.ID) {
+			silent = append(silent, r)
 		}
 	}
-	return nil
+	return silent
 }

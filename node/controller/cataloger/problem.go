@@ -37,7 +37,12 @@ func (w *worker) noteChanges(v *state.View, found *verdict) {
 // summarize counts the changes by kind, and names a few examples of each. The examples come only from the default
 // tenant, because users who can read the cluster's problems may have no access to other tenants.
 func summarize(v *state.View, found *verdict) string {
-	nouns := map[string]string{v1.LaterKey: "rotated key", v1.LaterChannel: "channel move", v1.LaterUnreadable: "unreadable part"}
+	nouns := map[string]string{
+		v1.LaterKey:        "rotated key",
+		v1.LaterSettings:   "edit",
+		v1.LaterChannel:    "channel move",
+		v1.LaterUnreadable: "unreadable part",
+	}
 	counts := map[string]int{}
 	names := map[string][]string{}
 	for _, f := range found.changes() {

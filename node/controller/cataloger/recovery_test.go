@@ -30,6 +30,8 @@ func afterRestore(t *testing.T, story func(*testing.T, *recovered)) {
 		t.Run(fmt.Sprint("cluster version ", version), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				h := &recovered{harness: newHarness(t, version)}
+				h.Do(&command.StoresServed{Node: ct.Node(100), Stores: []gallery.StoreID{ct.Store(1)}})
+				h.remote = &resource.Evidence{}
 				h.Before = func(command.Command) { time.Sleep(time.Millisecond) }
 				h.c, h.stop = h.start(1)
 				story(t, h)
@@ -91,7 +93,7 @@ func (h *recovered) publishAs(number, n int) {
 }
 
 func (h *recovered) dismiss() {
-	h.Do(&command.ClusterSetVersion{Version: feature.EvidenceDismissal})
+	h.Do(&command.ClusterSetVersion{Version: command.CurrentVersion})
 	h.Do(&command.EvidenceDismiss{Stores: []gallery.StoreID{ct.Store(2)}})
 }
 
@@ -361,7 +363,6 @@ func TestGarbageCollectionKeepsTheEntryThatExplainsAMove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			afterRestore(t, func(t *testing.T, h *recovered) {
-				h.Do(&command.StoresServed{Node: ct.Node(100), Stores: []gallery.StoreID{ct.Store(1)}})
 				h.remote = c.remote
 				h.restoreBeforeReplica(ct.Store(2))
 				if c.kept {

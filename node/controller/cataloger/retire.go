@@ -35,8 +35,11 @@ func (v *verdict) checkKnown(domain gallery.Domain) error {
 	if len(v.unknown[domain]) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w, and names %s that the cluster lacks; run loggia operator takeover, or give them up with "+
-		"--accept-unexplained", ErrLaterVersions, printable.Count(len(v.unknown[domain]), "version"))
+	versions := printable.Count(len(v.unknown[domain]), "later version")
+	if names := v.unknownNames[domain]; len(names) > 0 {
+		versions += ": " + printable.List(slices.Sorted(slices.Values(names)))
+	}
+	return fmt.Errorf("%w; run loggia operator takeover to keep or give up %s", ErrLaterVersions, versions)
 }
 
 // GiveUp deletes the entries that make CheckKnown fail. Garbage collection calls it on an operator's request.
@@ -56,7 +59,8 @@ func (c *Controller) GiveUp(ctx context.Context, v *state.View, repo gallery.Rep
 
 // Retire deletes the catalog entries of the versions that a store no longer holds. Garbage collection calls it before
 // it deletes data of a repository, so that no entry outlives its data (D14). Retire needs no free space in the store.
-// It returns ErrLaterVersions in the same cases as CheckKnown, and errExplainsMove if a takeover still needs an entry.
+// It returns ErrLaterVersions in the same cases as CheckKnown, and errLaterReplica or errExplainsMove if a takeover still
+// needs an entry.
 func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.RepositoryKey, s blobstore.Store) error {
 	cluster := v.Cluster()
 	if cluster.Version < feature.StoreCatalogs {
@@ -74,6 +78,10 @@ func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.Rep
 	}
 	if err != nil {
 		return err
+	}
+
+	if found.laterReplicas[repo.Domain] {
+		return errLaterReplica
 	}
 
 	position := positionOf(v)
@@ -97,10 +105,12 @@ func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.Rep
 	return deleteAll(ctx, s, current)
 }
 
+var errLaterReplica = errors.New("a version was replicated here after the recovered state; run loggia operator takeover first")
+
 var errExplainsMove = errors.New("the catalog shows that a version has only moved after the recovered state")
 
 // checkMoves returns errExplainsMove if one of some entries shows that a version has left another store, and that store
-// reports it as deleted or cannot be read. Without the entry, a takeover would revoke the version.
+// reports it as deleted or cannot be read. Without the entry, a takeover would withdraw the version.
 func (c *Controller) checkMoves(ctx context.Context, found *verdict, keys []catalog.Key) error {
 	var moved []v1.LaterChange
 	for _, k := range keys {

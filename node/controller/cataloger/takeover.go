@@ -12,6 +12,7 @@ import (
 	"loggia/blobstore"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/controller/schedule"
 	"loggia/node/data/catalog"
 	"loggia/node/raftclient"
 )
@@ -20,6 +21,8 @@ const (
 	// maxFindings limits both the findings that a node returns for one store and the combined list of changes that
 	// LaterChanges returns.
 	maxFindings = 5000
+	// maxFindingBytes limits the same lists by their size as JSON, because settings can be large.
+	maxFindingBytes = 8 << 20
 	// askTimeout is how long one node may take to read a store's catalog. It remembers the entries that it has read.
 	askTimeout = 20 * time.Second
 )
@@ -39,10 +42,12 @@ func (c *Controller) LaterChanges(ctx context.Context) (v1.LaterChanges, error) 
 		return out, nil
 	}
 
-	var reports []storeReport
+	var reports, dismissed []storeReport
 	for _, s := range v.Stores("") {
 		if !slices.Contains(v.Cluster().Dismissed, s.ID) {
 			reports = append(reports, storeReport{store: s})
+		} else {
+			dismissed = append(dismissed, storeReport{store: s, dismissed: true})
 		}
 	}
 	var calls sync.WaitGroup
@@ -74,10 +79,22 @@ func (c *Controller) LaterChanges(ctx context.Context) (v1.LaterChanges, error) 
 		out.Stores = append(out.Stores, string(r.store.ID))
 		out.More += r.More
 	}
-	all := merge(reports)
-	out.Value = append(out.Value, all[:min(len(all), maxFindings)]...)
+	all := merge(append(reports, dismissed...))
+	out.Value = append(out.Value, fitting(all)...)
 	out.More += len(all) - len(out.Value)
 	return out, ctx.Err()
+}
+
+// fitting returns the start of a list that fits into one response.
+func fitting[T any](list []T) []T {
+	size := 0
+	for i, item := range list {
+		size += len(encode(item))
+		if i == maxFindings || i > 0 && size > maxFindingBytes {
+			return list[:i]
+		}
+	}
+	return list
 }
 
 func (c *Controller) isRunning(node gallery.NodeID) bool {
@@ -87,7 +104,7 @@ func (c *Controller) isRunning(node gallery.NodeID) bool {
 // askNodesOf calls the live nodes that serve a store in turn, until one call succeeds.
 func (c *Controller) askNodesOf(ctx context.Context, s *gallery.Store, ask func(context.Context, gallery.NodeID) error) error {
 	var err error = &gallery.Error{Kind: gallery.ErrUnavailable, Message: "no running node serves it"}
-	for _, node := range s.Nodes {
+	for _, node := range schedule.ReachedFirst(c.o.Nodes, s.Nodes) {
 		if !c.isRunning(node) {
 			continue
 		}
@@ -112,7 +129,8 @@ func (c *Controller) StoreEvidence(ctx context.Context, id gallery.StoreID) (out
 	out.Index = found.recovery.Last.Index
 
 	slices.SortStableFunc(found.findings, func(a, b resource.Finding) int { return compareChanges(a.LaterChange, b.LaterChange) })
-	out.Findings = found.findings[:min(len(found.findings), maxFindings)]
+	out.Findings = fitting(found.findings)
+	out.Settings = true
 	for _, f := range found.findings[len(out.Findings):] {
 		if !f.Agrees {
 			out.More++

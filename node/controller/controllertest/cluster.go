@@ -248,3 +248,5 @@ func (c *Cluster) Start(run func(context.Context) error) (stop func()) {
 type Liveness func(gallery.NodeID) bool
 
 func (f Liveness) Alive(id gallery.NodeID) bool { return f(id) }
+
+func (f Liveness) Reaches(id gallery.NodeID) bool { return f(id) }

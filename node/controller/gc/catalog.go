@@ -32,6 +32,19 @@ func (j *job) checkCatalog(ctx context.Context, accepted, dryRun bool) error {
 	return j.o.Catalogs.GiveUp(ctx, v, j.key, j.repo.Store)
 }
 
+// explainGarbage replaces the error about unexplained garbage, which advises to delete it, if the catalog shows that it may
+// be the data of later versions. It returns any other error unchanged.
+func (j *job) explainGarbage(ctx context.Context, err error) error {
+	if !errors.Is(err, collect.ErrUnaccounted) || j.o.State.View().Cluster().Recovered.IsZero() {
+		return err
+	}
+	if err := j.checkCatalog(ctx, false, false); err != nil {
+		return err
+	}
+	// The flag covers all repositories of a region, and another one may have later versions.
+	return fmt.Errorf("%w; first check that loggia operator takeover lists no later version, which would be deleted too", err)
+}
+
 // retire removes deleted versions from the store's catalog. If that is refused, it returns collect.ErrKept, because their
 // data must then stay too (D14).
 func (j *job) retire(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package gc
 
 import (
+	"bytes"
 	"errors"
 	"log/slog"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/catalog"
+	"loggia/node/data/stores"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
@@ -57,14 +59,25 @@ func TestEntryGoesBeforeItsData(t *testing.T) {
 	}
 }
 
-// The later version has 1 of 25 packs, which the run's own limit on unexplained garbage would let pass.
+// The run's own limit on unexplained garbage would let 1 of 25 packs pass, and would advise to delete 1 of 2.
 func TestLaterVersionIsNoGarbageUntilItIsGivenUp(t *testing.T) {
+	keepsLaterVersion(t, 25)
+	keepsLaterVersion(t, 2)
+}
+
+func keepsLaterVersion(t *testing.T, versions int) {
 	r := newHarness(t)
 	random := servetest.Random(t)
-	for n := range 25 {
+	var backup bytes.Buffer
+	for n := range versions {
+		if n == versions-1 {
+			r.Must(r.Snapshot().Write(&backup))
+		}
 		r.Publish(n, servetest.Solid(random, 64<<10))
 	}
-	r.Remove(24)
+	found := stores.Segments(r.Disks[versions-1].Index.Own)
+	r.Must(r.Restore(&backup))
+	delete(r.Disks, versions-1)
 	r.Do(&command.ClusterSetGeneration{Generation: 2, From: r.Entries()})
 	r.Must(repository.WriteIdentity(t.Context(), r.Faults,
 		repository.Identity{Cluster: string(controllertest.ClusterID), Generation: 2, Region: "b", Store: string(r.Key.Store)}))
@@ -76,14 +89,14 @@ func TestLaterVersionIsNoGarbageUntilItIsGivenUp(t *testing.T) {
 	}}, nil)
 	r.Must(errors.Join(err, r.Faults.Put(t.Context(), key.String(), object)))
 	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: controllertest.Node(1), Lease: controllertest.Lease})
-	r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim.Value.(*gallery.Repository).Claim.Epoch, Sure: true})
+	r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim.Value.(*gallery.Repository).Claim.Epoch, Add: found, Sure: true})
 	r.Do(&command.ClusterSetCollection{})
 
 	for _, request := range []command.RepositoryAsk{{}, {Accept: true, DryRun: true}, {}} {
 		request.Region = "b"
 		r.Do(&request)
 		r.step()
-		stopped := r.Row().Last.Held() && strings.Contains(r.Row().Last.Message, "operator takeover")
+		stopped := r.Row().Last.Held() && strings.Contains(r.Row().Last.Message, "takeover to keep or give up 1 later version: g/i/9.0.0")
 		if r.Row().Condemned != nil || stopped == request.Accept {
 			t.Fatalf("%+v: marked %+v, report %+v", request, r.Row().Condemned, r.Row().Last)
 		}

@@ -218,7 +218,7 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 	}
 	defer func() { err = errors.Join(err, end()) }()
 	if err := r.Survey(ctx, j.state()); err != nil {
-		return r.Report(), false, err
+		return r.Report(), false, j.explainGarbage(ctx, err)
 	}
 	if err := j.checkCatalog(ctx, open && j.request.Accept, dry); err != nil {
 		return r.Report(), false, err

@@ -19,12 +19,28 @@ type Entry struct {
 	Recovered time.Time `json:"recovered,omitzero"`
 	// History is the signed stamp of the writer's state (node/history). Only a head has it. Release 0.8.0 does not write it.
 	History string `json:"history,omitempty"`
+	// Changed is when the gallery, definition or version was last written. The sum in the entry's key does not cover it,
+	// because releases up to 0.8.0 do not write it.
+	Changed time.Time `json:"changed,omitzero"`
 
 	Gallery    *Gallery    `json:"gallery,omitempty"`
 	Definition *Definition `json:"definition,omitempty"`
 	Version    *Version    `json:"version,omitempty"`
 	DataKey    *DataKey    `json:"key,omitempty"`
 	Head       *Head       `json:"head,omitempty"`
+}
+
+// Resource returns the common part of a gallery, definition or version, or nil for an entry of another kind.
+func (e Entry) Resource() *Resource {
+	switch {
+	case e.Gallery != nil:
+		return &e.Gallery.Resource
+	case e.Definition != nil:
+		return &e.Definition.Resource
+	case e.Version != nil:
+		return &e.Version.Resource
+	}
+	return nil
 }
 
 // DataKey is the data key of an encrypted domain, as the store's region has wrapped it.

@@ -53,6 +53,8 @@ type Recovery struct {
 	// Incomplete means that the earlier catalog may lack those entries for another reason than a deletion: it did not
 	// match its head, or its writer never knew the versions.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Regions lists those of the recovered state. It tells a region that was removed since from one that the state never had.
+	Regions []gallery.RegionName `json:"regions,omitempty"`
 }
 
 // Writer describes the cluster state from which an entry was written.

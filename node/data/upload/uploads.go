@@ -391,6 +391,16 @@ func (u *Uploads) Abandon(ctx context.Context, id string) error {
 	return err
 }
 
+// Destination checks that the caller may make an upload, and returns its canonical target and its domain.
+func (u *Uploads) Destination(ctx context.Context, r v1.UploadRequest) (string, gallery.Domain, error) {
+	target, tenant, err := u.o.Rights.Upload(ctx, r.Target, r.ID)
+	if err != nil {
+		return "", "", err
+	}
+	domain, err := u.domainFor(ctx, u.o.State.View(), tenant, target, r.EncryptionSet)
+	return target, domain, err
+}
+
 // domainFor returns the domain of an upload: that of the encryption set with the ARM id setID, or the tenant's.
 func (u *Uploads) domainFor(ctx context.Context, v *state.View, tenant gallery.TenantID, target, setID string) (gallery.Domain, error) {
 	if setID == "" {

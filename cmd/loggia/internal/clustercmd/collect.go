@@ -19,6 +19,7 @@ import (
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/internal/rescuecmd"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
@@ -44,13 +45,17 @@ The command fails if a run aborts, or if --purge must leave a pack that a damage
 	f.StringVar(&r.Region, "region", "", "region to run garbage collection in")
 	f.StringVar(&r.Store, "store", "", "only this store (default: all)")
 	f.BoolVar(&r.DryRun, "dry-run", false, "report the amount of garbage without deleting it")
-	f.BoolVar(&r.Accept, "accept-unexplained", false, "also delete garbage that no deletion, expired claim or compaction accounts for")
+	f.BoolVar(&r.Accept, "accept-unexplained", false,
+		"also delete garbage that no deletion, expired claim or compaction accounts for, and versions that await a takeover")
 	f.BoolVar(&r.Purge, "purge", false, "repack every pack that contains unreferenced data (slower, more writes)")
 	f.BoolVar(&leave, "no-wait", false, "start the run without waiting for it")
 	_ = cmd.MarkFlagRequired("region")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		if r.DryRun && r.Purge {
 			return clierr.Usagef("--purge cannot be combined with --dry-run")
+		}
+		if r.Accept {
+			rescuecmd.WarnOfLaterVersions(cmd.Context(), env.UI, cl, r.Region, r.Store)
 		}
 		accepted, err := cl.Collect(cmd.Context(), r)
 		if err != nil {

@@ -104,6 +104,7 @@ loggia operator takeover. The command warns of each change that remains.`,
 				return err
 			}
 			fmt.Fprintln(env.UI.Err, "downloads resumed")
+			fmt.Fprintln(env.UI.Err, rescuecmd.AccessNotice)
 			return nil
 		}),
 	})

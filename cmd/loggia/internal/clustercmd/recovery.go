@@ -17,6 +17,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/internal/rescuecmd"
 	"loggia/cmd/loggia/internal/servercmd"
 	"loggia/fsm/state"
 	"loggia/internal/atomicfile"
@@ -276,7 +277,7 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 // afterRecovery is the format of the instructions that follow a recovery or restore. Its argument is the path of the
 // operator token.
 const afterRecovery = `done: start the node. An operator token is in %s
-The stores may know of later versions, revocations and keys. List them with: loggia operator takeover
+The stores may know of later versions, revocations, settings and keys. List them with: loggia operator takeover
 Retention and expiry are on hold. Repeat any lost locks, then run: loggia operator expiry resume
 Garbage collection is off until you run: loggia operator gc on
 `
@@ -289,9 +290,12 @@ func addHoldDownloadsFlag(cmd *cobra.Command) *bool {
 // printNextSteps tells the operator what to do after a recovery or restore.
 func printNextSteps(ui *output.Printer, tokenFile string, downloadsHeld bool) {
 	fmt.Fprintf(ui.Err, afterRecovery, tokenFile)
+	fmt.Fprintln(ui.Err, rescuecmd.AccessNotice)
 	if downloadsHeld {
 		fmt.Fprintln(ui.Err, "Downloads are on hold. Repeat any lost revocations, then run: loggia operator downloads resume")
 	} else {
 		fmt.Fprintln(ui.Err, "Versions that were revoked after the last write are served again, because --hold-downloads was not given")
+		ui.Warnf("hosts will downgrade to the versions of the recovered state as soon as the node starts; to prevent that, " +
+			"stop their agents until the takeover is done")
 	}
 }

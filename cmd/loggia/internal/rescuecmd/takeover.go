@@ -26,9 +26,14 @@ import (
 // maxChangesWarned limits the number of changes that WarnOfLaterChanges lists individually.
 const maxChangesWarned = 10
 
+// AccessNotice reminds an operator of what a recovery undoes and no takeover repeats.
+const AccessNotice = "Tokens, roles, shares, download and SAS URLs, hosts and pins that you had withdrawn may be back. " +
+	"No store records them, so withdraw them again."
+
 type takeoverOptions struct {
 	stores         storeFlags
 	apply, dismiss bool
+	force          bool
 }
 
 // Takeover returns loggia operator takeover.
@@ -38,17 +43,19 @@ func Takeover(env *cli.Env) *cobra.Command {
 		Use:   "takeover [GALLERY[/IMAGE[/VERSION]]...]",
 		Short: "List, apply or dismiss the changes that a recovery has lost",
 		Args:  cobra.ArbitraryArgs,
-		Long: `After a restore or recovery, the stores' catalogs may know of later versions, revocations, deletions, channel
-moves and key rotations. This command lists them. The arguments select some of the changes.
+		Long: `After a restore or recovery, the stores' catalogs may know of later versions, revocations, deletions, settings,
+channel moves and key rotations. This command lists them. The arguments select some of the changes.
 
---apply repeats the changes that have no conflict. It reads later versions from the stores that you name. It never
-undoes a revocation or deletes data, so it revokes a version that was deleted. --dismiss gives up all that remain.`,
+--apply repeats the changes that have no conflict. It needs one store of each later version, and adopts the data
+in place. It never undoes a revocation, and it only soft-deletes a version that was deleted. --dismiss gives up
+all changes that remain.`,
 		Example: `  loggia operator takeover
   loggia operator takeover --apply --config /etc/loggia/loggia.yaml
   loggia operator takeover --dismiss`,
 	}
 	cmd.Flags().BoolVar(&o.apply, "apply", false, "repeat the changes in the cluster")
 	cmd.Flags().BoolVar(&o.dismiss, "dismiss", false, "give up all changes; garbage collection may then delete the later versions")
+	cmd.Flags().BoolVar(&o.force, "force", false, "also apply the settings whose conflict names this flag")
 	o.stores.addLocations(cmd)
 	output.AddYesFlag(cmd)
 
@@ -75,6 +82,7 @@ undoes a revocation or deletes data, so it revokes a version that was deleted. -
 		if len(list.Value) > 0 {
 			env.UI.Notef("Nothing was changed. Add --apply to repeat these changes, or --dismiss to give them up.")
 		}
+		env.UI.Notef("%s", AccessNotice)
 		return nil
 	})
 	return cmd
@@ -84,6 +92,8 @@ func (o *takeoverOptions) check(names []string) error {
 	switch {
 	case o.apply && o.dismiss:
 		return clierr.Usagef("--apply and --dismiss exclude each other; apply what you need first, and then dismiss the rest")
+	case o.force && !o.apply:
+		return clierr.Usagef("--force needs --apply")
 	case o.dismiss && len(names) > 0:
 		return clierr.Usagef("--dismiss takes no names, because it gives up all changes; first apply the others by name")
 	case slices.Contains(names, ""):
@@ -131,6 +141,11 @@ func describeChange(c v1.LaterChange) string {
 	case c.Conflict != "":
 		return c.Detail + "; conflict: " + c.Conflict
 	}
+	for _, s := range c.Settings {
+		if s.Conflict != "" {
+			c.Detail += "; conflict in " + s.Name + ": " + s.Conflict
+		}
+	}
 	return c.Detail
 }
 
@@ -147,16 +162,21 @@ func dismissChanges(cmd *cobra.Command, ui *output.Printer, cl *client.Client, l
 		return err
 	}
 	ui.Notef("Dismissed %s.", printable.Count(len(list.Value)+list.More, "change"))
+	ui.Notef("%s", AccessNotice)
 	return nil
 }
 
 func (o *takeoverOptions) applyChanges(ctx context.Context, env *cli.Env, cl *client.Client, names []string) error {
 	ui := env.UI
 	takeover := rescue.Takeover{Client: cl, Subscriptions: subscriptions{env}, Names: names, Observer: takeoverObserver{observer{ui}}}
+	takeover.Force = o.force
 	if o.stores.given() {
 		takeover.OpenStores = func(ctx context.Context) (*rescue.Rescue, error) { return o.stores.open(ctx, ui, "") }
 	}
 	steps, failure := takeover.Apply(ctx)
+	if failure == nil || len(steps) > 0 {
+		defer ui.Notef("%s", AccessNotice)
+	}
 	switch {
 	case len(steps) > 0:
 	case failure != nil:
@@ -218,4 +238,19 @@ func WarnOfLaterChanges(ctx context.Context, ui *output.Printer, cl *client.Clie
 			printable.Count(len(open)+list.More, "change"))
 	}
 	return nil
+}
+
+// WarnOfLaterVersions names the versions that garbage collection deletes if it accepts unexplained garbage in a region.
+// store may be empty. It prints nothing if the caller may not list the changes, or the node cannot.
+func WarnOfLaterVersions(ctx context.Context, ui *output.Printer, cl *client.Client, region, store string) {
+	list, _ := cl.LaterChanges(ctx)
+	collected := func(path string) bool {
+		inRegion, name, _ := strings.Cut(path, "/")
+		return inRegion == string(gallery.NormalizeRegion(region)) && cmp.Or(store, name) == name
+	}
+	for _, c := range list.Value {
+		if c.Kind == v1.LaterVersion && slices.ContainsFunc(c.Stores, collected) {
+			ui.Warnf("--accept-unexplained gives up any data of %s that loggia operator takeover has not adopted: %s", c.Name, c.Detail)
+		}
+	}
 }

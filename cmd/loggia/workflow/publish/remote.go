@@ -126,6 +126,13 @@ const remoteWorkers = 4
 type RemoteDisk struct {
 	Identity string // changes whenever the content does; an upload resumes only under the same one
 	Open     func(context.Context) (diskformat.Disk, error)
+	Adopter  Adopter // optional
+}
+
+// Adopter completes an upload with data that the cluster's stores already have.
+type Adopter interface {
+	// Adopt takes a request without an id and a size. It returns false if the disk must be uploaded after all.
+	Adopt(context.Context, v1.UploadRequest) (_ v1.Upload, adopted bool, _ error)
 }
 
 func hasRemote(sources []Source) bool {
@@ -143,6 +150,11 @@ func (p Publisher) sendRemote(ctx context.Context, u upload) (v1.Upload, error) 
 	}
 	if err != nil {
 		return v1.Upload{}, err
+	}
+	if adopter := u.source.Remote.Adopter; adopter != nil {
+		if done, adopted, err := adopter.Adopt(ctx, u.request); adopted || err != nil {
+			return done, err
+		}
 	}
 	disk, err := u.source.Remote.Open(ctx)
 	if err != nil {

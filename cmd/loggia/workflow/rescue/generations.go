@@ -59,11 +59,15 @@ func (inv *Inventory) laterThan(earlier, newer stored) *catalog.Recovery {
 			return c.recovery()
 		}
 	}
+	// After a further recovery, no head describes the generation of newer any more.
+	if recovered := newer.writer.Recovered; !recovered.IsZero() && earlier.writer.Time.After(recovered) {
+		return &catalog.Recovery{Time: recovered}
+	}
 	return nil
 }
 
-// inherit copies a revocation, a deletion or signatures that v lacks from other, which is an entry for the same content
-// from another generation or cluster.
+// inherit copies a revocation, a deletion, settings or signatures that v lacks from other, which is an entry for the same
+// content from another generation or cluster.
 func (inv *Inventory) inherit(v, other *Version) {
 	// Raft indexes keep growing across recoveries, so they can be compared within one cluster, but not between two.
 	undone := v.RevocationUndone > other.from.key.Index || v.RevocationUndone > 0 && v.from.key.Cluster != other.from.key.Cluster
@@ -79,11 +83,25 @@ func (inv *Inventory) inherit(v, other *Version) {
 	if v.Deleted.IsZero() && other.from.key.Subject == v.from.key.Subject && !recovery.Outdated(other.from.writer, other.Deleted) {
 		v.Deleted = other.Deleted
 	}
+	changed := cmp.Or(other.from.changed, other.from.writer.Time)
+	if own := v.settingsIn.changed; !own.IsZero() && changed.After(own) && !recovery.Outdated(other.from.writer, changed) {
+		copySettings(&v.Version, &other.Version)
+		v.settingsIn = other.from
+	}
 	if other.signatures > v.signatures {
 		v.Signed = true
 		v.signatures = other.signatures
 		v.signedIn = other.from
 	}
+}
+
+// copySettings copies what an update of a version can change, except for the custom actions, which signatures cover.
+func copySettings(to, from *catalog.Version) {
+	to.Tags = from.Tags
+	to.Regions = from.Regions
+	to.ExcludeFromLatest = from.ExcludeFromLatest
+	to.EndOfLife = from.EndOfLife
+	to.BlockDeletion = from.BlockDeletion
 }
 
 // droppedAfterBackup returns a reason to believe that a version was deleted after the state from which its cluster was

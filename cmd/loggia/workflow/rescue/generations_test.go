@@ -245,3 +245,17 @@ func TestLatestDoesNotPassOverAnEncryptedVersion(t *testing.T) {
 		resolves(t, open(t, west), "latest", c.want)
 	}
 }
+
+// The entries of generation 100 were kept by a further recovery, so no head records its own.
+func TestLaterSettingsAndChannelsBeatThoseOfAnAbandonedRestore(t *testing.T) {
+	restored := entries(version("1.0.0"), version("2.0.0"), movedOn(40, stable("2.0.0")))
+	for i := range restored {
+		restored[i].Recovered, restored[i].Changed = time.Unix(50, 0), time.Unix(40, 0)
+	}
+	excluded := version("2.0.0", func(v *catalog.Version) { v.ExcludeFromLatest = true })
+	west, east := newSite(t, "west"), newSite(t, "east")
+	west.put(catalogOf{at: at(100, 130), entries: restored})
+	east.put(catalogOf{at: at(1, 60), entries: entries(version("1.0.0"), excluded, movedOn(58, stable("1.0.0")))})
+	resolves(t, open(t, west, east), "latest", "1.0.0")
+	resolves(t, open(t, west, east), "stable", "1.0.0")
+}

@@ -85,7 +85,7 @@ type importer struct {
 	regions        []string
 	sets           []encryptionSet // nil until they are listed
 
-	skipChannels bool              // a takeover moves them itself
+	takeover     bool              // it adopts the data in place, and leaves the channels to its caller
 	revokedFirst map[*Version]bool // by revokeExisting
 
 	total, seen int // versions

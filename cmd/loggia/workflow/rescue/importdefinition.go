@@ -72,7 +72,7 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 		return nil
 	}
 	for _, c := range d.entry.Channels {
-		if d.skipChannels {
+		if d.takeover {
 			break
 		}
 		step := Step{Kind: "channel", Name: d.ref.String() + "/" + c.Name}
@@ -82,7 +82,9 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 		}
 	}
 
-	d.restoreEncryptionRules(ctx, outcome == Created)
+	if outcome == Created || !d.takeover { // a takeover repeats the settings of existing definitions itself
+		d.restoreEncryptionRules(ctx, outcome == Created)
+	}
 	return ctx.Err()
 }
 

@@ -143,7 +143,11 @@ func (d *definitionImport) create(ctx context.Context, entry *catalog.Version, w
 	request := publish.Request{Version: want, NoDefaults: true, Definition: d.stored}
 	for _, disk := range entry.Disks {
 		request.SHA256 = request.SHA256 || !disk.SHA256.IsZero()
-		request.Sources = append(request.Sources, d.source(ctx, entry, disk))
+		source := d.source(ctx, entry, disk)
+		if d.takeover {
+			source.Remote.Adopter = storedDisk{importer: d.importer, label: source.Path, home: want.Location, disk: disk}
+		}
+		request.Sources = append(request.Sources, source)
 	}
 	d.Observer.Starting(d.seen, d.total, entry.Name)
 	result, err := d.Publisher.Publish(ctx, request)

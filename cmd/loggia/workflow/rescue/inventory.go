@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"loggia/blobstore"
 	"loggia/gallery"
@@ -60,9 +61,10 @@ type Locked struct {
 
 // stored identifies one copy of an entry: the catalog that holds it, and its key there.
 type stored struct {
-	in     *Catalog
-	key    catalog.Key
-	writer catalog.Writer // set once its entry has been read
+	in      *Catalog
+	key     catalog.Key
+	writer  catalog.Writer // set once its entry has been read
+	changed time.Time      // likewise; see catalog.Entry
 }
 
 // named is a gallery or definition entry with its origin. The inventory keeps one for each name.
@@ -338,6 +340,7 @@ func (inv *Inventory) readNewest(ctx context.Context, copies []stored) (_ *candi
 			damage = nil
 		}
 		s.writer = catalog.WriterOf(s.key, e)
+		s.changed = e.Changed
 		return &candidate{e, s}, damage, nil
 	}
 	return nil, damage, nil

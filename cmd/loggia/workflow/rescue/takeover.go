@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/internal/printable"
 	"loggia/node/data/catalog"
 )
@@ -22,10 +24,6 @@ const (
 	Conflict = "conflict"
 	Obsolete = "obsolete"
 )
-
-// deletedReason is the reason of the revocation that a takeover makes in place of a deletion. Stores are not trusted,
-// so a catalog entry must never cause data to be deleted.
-const deletedReason = "it was deleted after the state from which the cluster was recovered"
 
 // Subscriptions connects a takeover to the subscriptions that its changes belong to.
 type Subscriptions interface {
@@ -44,10 +42,33 @@ type Takeover struct {
 	// OpenStores reads the stores that have the data of later versions. It is nil if the operator has named none.
 	OpenStores func(context.Context) (*Rescue, error)
 	Observer   Observer
+	// Force also applies the settings whose conflict only asks for an operator's decision.
+	Force bool
 
 	stores    *Rescue
 	storesErr error
 	steps     []TakeoverStep
+	phase     phase
+	listed    v1.LaterChanges // at the start of the phase
+}
+
+// phase is a part of a takeover, after which the nodes list the changes again. A change that has failed is tried again if
+// a later phase has its kind.
+type phase struct {
+	kinds        []string
+	onlyVersions bool
+	channelsDone bool
+}
+
+// phases begins with the changes that stop a version from being served. The rules of a definition follow its versions,
+// which may predate them. Channels need the versions, and can in turn prevent a deletion or the removal of a signature.
+var phases = []phase{
+	{kinds: []string{v1.LaterKey, v1.LaterRevocation}},
+	{kinds: []string{v1.LaterSettings}, onlyVersions: true},
+	{kinds: []string{v1.LaterDeletion}},
+	{kinds: []string{v1.LaterVersion}},
+	{kinds: []string{v1.LaterChannel}},
+	{kinds: []string{v1.LaterSettings, v1.LaterDeletion}, channelsDone: true},
 }
 
 // TakeoverStep is what a takeover has done about one change.
@@ -62,11 +83,13 @@ type TakeoverStep struct {
 // Selected returns the changes that match some names. A name also matches what is inside it.
 func Selected(changes []v1.LaterChange, names []string) []v1.LaterChange {
 	return slices.DeleteFunc(slices.Clone(changes), func(c v1.LaterChange) bool {
-		matches := func(name string) bool {
-			return strings.HasPrefix(strings.ToLower(c.Name)+"/", strings.ToLower(name)+"/")
-		}
+		matches := func(name string) bool { return isWithin(c.Name, name) }
 		return len(names) > 0 && !slices.ContainsFunc(names, matches)
 	})
+}
+
+func isWithin(name, parent string) bool {
+	return strings.HasPrefix(strings.ToLower(name)+"/", strings.ToLower(parent)+"/")
 }
 
 // Apply takes over the selected changes that have no conflict, and can be repeated after any interruption. It succeeds
@@ -86,11 +109,12 @@ func (t *Takeover) Apply(ctx context.Context) ([]TakeoverStep, error) {
 		}
 	}
 
-	// Changes that stop a version from being served come first. Channels come last, because their target state depends
-	// on the earlier phases.
-	phases := [][]string{{v1.LaterKey, v1.LaterRevocation, v1.LaterDeletion}, {v1.LaterVersion}, {v1.LaterChannel}}
-	for _, kinds := range phases {
-		due := t.due(list, kinds...)
+	t.listed = list
+	for _, p := range phases {
+		t.phase = p
+		due := slices.DeleteFunc(t.due(t.listed, p.kinds...), func(c v1.LaterChange) bool {
+			return p.onlyVersions && strings.Count(c.Name, "/") < 2
+		})
 		if len(due) == 0 {
 			continue
 		}
@@ -100,18 +124,20 @@ func (t *Takeover) Apply(ctx context.Context) ([]TakeoverStep, error) {
 				return t.steps, fmt.Errorf("the takeover has stopped; repeat the command to resume it: %w", err)
 			}
 		}
-		if list, err = t.Client.LaterChanges(ctx); err != nil {
+		t.listed, err = t.Client.LaterChanges(ctx)
+		if err != nil {
 			return t.steps, err
 		}
 	}
-	err = t.finish(ctx, list)
+	err = t.finish(ctx, t.listed)
 	return t.steps, err
 }
 
 // due returns the selected changes of some kinds that can be applied.
 func (t *Takeover) due(list v1.LaterChanges, kinds ...string) []v1.LaterChange {
 	return slices.DeleteFunc(Selected(list.Value, t.Names), func(c v1.LaterChange) bool {
-		return c.Conflict != "" || c.Obsolete || !slices.Contains(kinds, c.Kind)
+		blocked := c.Conflict != "" && !slices.ContainsFunc(c.Settings, t.applicable)
+		return blocked || c.Obsolete || !slices.Contains(kinds, c.Kind)
 	})
 }
 
@@ -129,7 +155,7 @@ func (t *Takeover) applyIn(ctx context.Context, changes []v1.LaterChange) error 
 	for _, c := range changes {
 		failure := t.applyOne(ctx, publisher.Client, c)
 		if c.Kind == v1.LaterDeletion {
-			c.Detail += "; it is revoked now, and loggia version delete frees its data"
+			c.Detail += fmt.Sprintf("; loggia version restore can undo that for %d days", gallery.WithdrawalDays)
 		}
 		t.record(c, Applied, failure)
 		if ctx.Err() != nil {
@@ -146,6 +172,9 @@ func (t *Takeover) applyOne(ctx context.Context, cl *client.Client, c v1.LaterCh
 	if c.Kind == v1.LaterKey {
 		return t.Client.AdoptKey(ctx, v1.AdoptKeyRequest{Store: c.StoreID, Domain: c.Domain})
 	}
+	if c.Kind == v1.LaterSettings {
+		return t.applySettings(ctx, cl, c)
+	}
 	parts := strings.Split(c.Name, "/")
 	if len(parts) != 3 {
 		return fmt.Errorf("the node has sent the name %.200q, which is not GALLERY/IMAGE/NAME", c.Name)
@@ -155,11 +184,47 @@ func (t *Takeover) applyOne(ctx context.Context, cl *client.Client, c v1.LaterCh
 	case v1.LaterRevocation:
 		_, err = cl.RevokeVersion(ctx, parts[0], parts[1], parts[2], usableReason(c.Reason))
 	case v1.LaterDeletion:
-		_, err = cl.RevokeVersion(ctx, parts[0], parts[1], parts[2], deletedReason)
+		request := v1.WithdrawVersionRequest{Subscription: c.Subscription, Name: c.Name, LeaveChannels: t.leavesChannels(c)}
+		err = cl.WithdrawVersion(ctx, request)
 	case v1.LaterChannel:
-		err = moveChannel(ctx, cl, parts[0], parts[1], parts[2], *cmp.Or(c.Channel, &v1.LaterChannelState{}))
+		err = restoreChannel(ctx, cl, c, parts)
 	}
 	return err
+}
+
+// leavesChannels reports whether a deleted version may be taken off the channels that still serve it, as when no catalog has
+// its definition any more. It may not while a change of those channels is pending, because their hosts would downgrade in
+// between, unless that change waits for the version's number.
+func (t *Takeover) leavesChannels(deletion v1.LaterChange) bool {
+	if !t.phase.channelsDone {
+		return false
+	}
+	pending := func(kind, name string) bool {
+		return slices.ContainsFunc(t.listed.Value, func(c v1.LaterChange) bool {
+			open := c.Kind == kind && c.Subscription == deletion.Subscription && !c.Obsolete
+			return open && isWithin(c.Name, name)
+		})
+	}
+	return pending(v1.LaterVersion, deletion.Name) || t.listed.More == 0 && !pending(v1.LaterChannel, path.Dir(deletion.Name))
+}
+
+// restoreChannel gives a channel its later versions and fallbacks in one write. A cluster below version 17 can only move it.
+func restoreChannel(ctx context.Context, cl *client.Client, c v1.LaterChange, names []string) error {
+	later := *cmp.Or(c.Channel, &v1.LaterChannelState{})
+	me, err := cl.Me(ctx)
+	if err != nil {
+		return err
+	}
+	if len(later.Stacks) == 0 || len(later.Moves) > 0 && me.ClusterVersion < feature.FullTakeover {
+		return moveChannel(ctx, cl, names[0], names[1], names[2], later)
+	}
+	return cl.RestoreChannel(ctx, v1.RestoreChannelRequest{
+		Subscription: c.Subscription,
+		Name:         c.Name,
+		Stacks:       later.Stacks,
+		RequiredKey:  later.RequiredKey,
+		ETag:         c.ETag,
+	})
 }
 
 // usableReason returns reason, or a substitute if it is invalid, so that a malformed reason in a store cannot prevent a
@@ -220,7 +285,7 @@ func (t *Takeover) importVersions(ctx context.Context, changes []v1.LaterChange,
 	}
 
 	slices.SortFunc(versions, compareVersions)
-	im := &importer{Rescue: t.stores, ImportOptions: o, skipChannels: true}
+	im := &importer{Rescue: t.stores, ImportOptions: o, takeover: true}
 	stopped := im.run(ctx, versions)
 	for _, v := range versions {
 		i := slices.IndexFunc(im.steps, func(s Step) bool { return s.Kind == "version" && s.Name == v.Name })
@@ -291,7 +356,8 @@ func (t *Takeover) record(c v1.LaterChange, outcome string, failure error) {
 	case outcome == Conflict:
 		step.Detail += "; " + c.Conflict
 	}
-	t.steps = append(t.steps, step)
+	retried := func(s TakeoverStep) bool { return s.change == step.change && s.Outcome == Failed }
+	t.steps = append(slices.DeleteFunc(t.steps, retried), step)
 }
 
 // finish compares the steps with what the nodes list afterwards. A change that is still listed has not been taken over,
@@ -306,6 +372,9 @@ func (t *Takeover) finish(ctx context.Context, list v1.LaterChanges) error {
 		remaining++
 		i := slices.IndexFunc(t.steps, func(s TakeoverStep) bool { return s.change == identityOf(c) })
 		switch {
+		case i >= 0 && t.steps[i].Outcome == Applied && c.Conflict != "":
+			t.steps[i].Outcome = Conflict
+			t.steps[i].Detail = "it was applied in part, and this remains: " + c.Detail + "; " + c.Conflict
 		case i >= 0 && t.steps[i].Outcome == Applied:
 			t.steps[i].Outcome = Failed
 			t.steps[i].Detail = "the stores still know it as a change: " + c.Detail

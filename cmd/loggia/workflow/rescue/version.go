@@ -27,8 +27,9 @@ type Version struct {
 	from    stored
 	damaged bool // Doubt is about a damaged entry
 
-	// The revocation and the signatures may come from an entry of another generation.
+	// The revocation, the settings and the signatures may come from an entry of another generation.
 	revokedAt  catalog.Key
+	settingsIn stored
 	signedIn   stored
 	signatures int
 }
@@ -37,6 +38,7 @@ func newVersion(e *catalog.Version, from stored) *Version {
 	v := &Version{Version: *e, Signed: len(e.Signatures) > 0, from: from}
 	v.ref, _ = gallery.ParseVersionRef(e.Subscription, e.Name) // checked by Decode
 	v.revokedAt = from.key
+	v.settingsIn = from
 	v.signedIn = from
 	v.signatures = len(e.Signatures)
 	v.Tags = nil
@@ -137,6 +139,13 @@ func (inv *Inventory) Entry(ctx context.Context, v *Version) (*catalog.Version, 
 		return nil, err
 	}
 	entry.Revocation = v.Revocation
+	if v.settingsIn != v.from {
+		later, err := inv.reread(ctx, v, v.settingsIn)
+		if err != nil {
+			return nil, err
+		}
+		copySettings(entry, later)
+	}
 	if v.signedIn == v.from {
 		return entry, nil
 	}
