@@ -278,7 +278,7 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 // operator token.
 const afterRecovery = `done: start the node. An operator token is in %s
 The stores may know of later versions, revocations, settings and keys. List them with: loggia operator takeover
-Retention and expiry are on hold. Repeat any lost locks, then run: loggia operator expiry resume
+Retention and expiry are on hold. Repeat any lost locks, then run: loggia operator expiry resume (first with --dry-run)
 Garbage collection is off until you run: loggia operator gc on
 `
 
