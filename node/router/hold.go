@@ -16,7 +16,7 @@ type Hold interface {
 }
 
 // diagnosticPaths can be read during a hold, so that an operator can find its cause.
-var diagnosticPaths = []string{"/livez", "/readyz", "/metrics", "/v1/status", "/v1/members", "/v1/raft/peers"}
+var diagnosticPaths = []string{"/livez", "/readyz", "/metrics", "/v1/status", "/v1/members", "/v1/region-links", "/v1/raft/peers"}
 
 // unlessHeld refuses the requests of all APIs while the node has proof that its state is outdated.
 func (rt *Router) unlessHeld(next http.Handler) http.Handler {
