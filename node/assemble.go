@@ -72,6 +72,7 @@ func (n *Node) assemble() error {
 	for name, loop := range n.controllers(p) {
 		loops[name] = n.afterHistoryCheck(loop)
 	}
+	loops["impairment"] = func(ctx context.Context) error { return n.advertiseImpairment(ctx, p.region.repos) }
 	for name, loop := range p.region.loops() {
 		loops[name] = n.afterBootstrap(loop)
 	}

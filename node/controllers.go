@@ -15,6 +15,7 @@ import (
 	"loggia/node/controller/mirror"
 	"loggia/node/controller/replication"
 	"loggia/node/links"
+	"loggia/node/member"
 	"loggia/node/service"
 )
 
@@ -40,7 +41,7 @@ func (n *Node) controllers(p *parts) map[string]func(context.Context) error {
 		Self:    n.id.Node,
 		State:   n.machine,
 		Reports: n.proposer,
-		Nodes:   n.roster,
+		Nodes:   member.Workers{Gossip: n.gossip},
 		Disks:   p.files,
 		Clock:   n.clock,
 		Log:     n.logger("feeds"),

@@ -175,7 +175,7 @@ func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 	uploads := sas.PageBlobs{
 		Signer:  p.signer,
 		Uploads: p.region.pages,
-		Peers:   n.peers,
+		Peers:   member.Forwarder{Self: n.id.Node, Links: n.links, Peers: n.peers},
 		TempDir: n.dir.Temp(),
 		Clock:   n.clock,
 		Log:     log,

@@ -24,6 +24,7 @@ import (
 	"loggia/node/data/pages"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
+	"loggia/node/member"
 	"loggia/node/service"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
@@ -72,6 +73,7 @@ func (n *Node) newKeyring() (*keyring.Keyring, error) {
 		State:   n.machine,
 		Reports: n.proposer,
 		Peers:   n.peers,
+		Links:   n.links,
 		Log:     n.logger("encryption"),
 	})
 }
@@ -380,7 +382,7 @@ func (r *regional) buildImports() {
 		Region:  n.id.Region,
 		State:   n.machine,
 		Reports: n.proposer,
-		Nodes:   n.roster,
+		Nodes:   member.Workers{Gossip: n.gossip},
 		Uploads: r.uploads,
 		Fetch:   n.web,
 		Live:    r.live,

@@ -24,6 +24,8 @@ type Meta struct {
 	Address string `json:"a"` // host:port of the node's TLS port
 
 	HoldVersion uint32 `json:"h,omitempty"` // the node blocks upgrades beyond this cluster version; 0: no limit
+
+	Impairment Impairment `json:"i,omitzero"`
 }
 
 // Options configures Start.
@@ -68,7 +70,7 @@ type Member struct {
 type Gossip struct {
 	list    *memberlist.Memberlist
 	keyring *memberlist.Keyring
-	meta    []byte
+	meta    Meta         // guarded by mu
 	stop    func() error // runs once, because memberlist panics on a second call
 	self    instance
 	fatal   func(error)
@@ -104,7 +106,7 @@ func Start(o Options) (*Gossip, error) {
 	}
 
 	g := &Gossip{
-		meta:    meta,
+		meta:    o.Meta,
 		seen:    map[string][]namedMember{},
 		fatal:   o.OnFatal,
 		created: make(chan struct{}),
@@ -226,14 +228,6 @@ func (g *Gossip) NotifyLeave(n *memberlist.Node) { g.note(n, IsDead) }
 
 // NotifyUpdate implements memberlist.EventDelegate.
 func (g *Gossip) NotifyUpdate(n *memberlist.Node) { g.note(n, IsAlive) }
-
-// NodeMeta implements memberlist.Delegate.
-func (g *Gossip) NodeMeta(limit int) []byte {
-	if len(g.meta) > limit {
-		return nil
-	}
-	return g.meta
-}
 
 // GetBroadcasts, LocalState and MergeRemoteState implement memberlist.Delegate: nothing
 // but membership is gossiped.

@@ -138,7 +138,7 @@ func (c *Controller) owner(v *state.View, row *gallery.ImageVersion, failed *gal
 	for _, region := range v.ServingRegions(row) {
 		for _, node := range v.Nodes(region) {
 			switch {
-			case node.ID != c.o.Self && !c.o.Nodes.Alive(node.ID):
+			case !c.o.Nodes.Alive(node.ID):
 			case region == row.Location:
 				home = append(home, node.ID)
 			default:

@@ -195,7 +195,7 @@ func (l *Loop) ended(id gallery.ImportID, stop context.CancelFunc) {
 func (l *Loop) mine(v *state.View, id gallery.ImportID) bool {
 	var nodes []gallery.NodeID
 	for _, n := range v.Nodes(l.o.Region) {
-		if n.ID == l.o.Self || l.o.Nodes.Alive(n.ID) {
+		if l.o.Nodes.Alive(n.ID) {
 			nodes = append(nodes, n.ID)
 		}
 	}

@@ -86,8 +86,9 @@ func (r *rig) start() (stop func()) {
 	r.Must(err)
 	r.T.Cleanup(dec.Close)
 	return r.Start(New(Options{Self: self, Region: here, State: r.Machine, Uploads: r, Reports: r, Fetch: fetcher{r}, Live: r.live,
-		Disk: func(_ context.Context, id gallery.DiskID) (File, error) { return r.stored(id) },
-		Pool: buffer.New(64 << 20), Zstd: dec, TempDir: r.T.TempDir(), Log: slog.New(slog.DiscardHandler)}).Run)
+		Nodes: controllertest.Liveness(func(gallery.NodeID) bool { return true }),
+		Disk:  func(_ context.Context, id gallery.DiskID) (File, error) { return r.stored(id) },
+		Pool:  buffer.New(64 << 20), Zstd: dec, TempDir: r.T.TempDir(), Log: slog.New(slog.DiscardHandler)}).Run)
 }
 
 func (r *rig) reports() string {

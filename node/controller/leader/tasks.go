@@ -55,7 +55,9 @@ func (l *Leader) version(ctx context.Context) error {
 	}
 	lowest := uint32(command.CurrentVersion)
 	for _, n := range v.Nodes("") {
-		has, err := l.o.Members.Understands(ctx, n.ID)
+		bounded, cancel := context.WithTimeout(ctx, pingTimeout)
+		has, err := l.o.Members.Understands(bounded, n.ID)
+		cancel()
 		if err != nil {
 			l.o.Log.Debug("cluster version not raised", "asked", n.ID, "error", err)
 			return nil

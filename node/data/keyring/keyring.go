@@ -35,6 +35,11 @@ type Peers interface {
 	UsableKeys(context.Context, gallery.NodeID) ([]gallery.Domain, error)
 }
 
+// Links says which nodes are likely to respond. *links.Table implements it.
+type Links interface {
+	Reachable(gallery.NodeID) bool
+}
+
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -43,6 +48,7 @@ type Options struct {
 	State   raftclient.State
 	Reports raftclient.Reporter
 	Peers   Peers
+	Links   Links
 	Log     *slog.Logger
 }
 

@@ -184,24 +184,38 @@ func (k *Keyring) obtain(ctx context.Context, c keyCopy) ([]byte, error) {
 		now, err := copyIn(k.o.State.View(), c.owner.Domain, k.o.Region)
 		return err == nil && !now.outdated()
 	}
-	for _, other := range c.owner.Keys {
+	for _, node := range k.holders(c.owner) {
+		secret, err := k.fetchFrom(ctx, node.ID, c.owner.Domain, wrappedMeanwhile)
+		switch {
+		case err == nil && fingerprint(secret) == c.owner.Fingerprint:
+			return secret, nil
+		case errors.Is(err, gallery.ErrForbidden) && wrappedMeanwhile():
+			return nil, gallery.ErrConflict
+		}
+		if c.Wrapped.Ciphertext == "" {
+			failure = fetchError(c, node.Region, err)
+		}
+	}
+	return nil, failure
+}
+
+// holders returns the nodes of the other regions that have a set's data key. Unreachable nodes come last, because a few of
+// them would use up loadTimeout in every attempt.
+func (k *Keyring) holders(set *gallery.EncryptionSet) []*gallery.Node {
+	var reachable, silent []*gallery.Node
+	for _, other := range set.Keys {
 		if other.Region == k.o.Region || other.Wrapped.Ciphertext == "" {
 			continue
 		}
 		for _, node := range k.o.State.View().Nodes(other.Region) {
-			secret, err := k.fetchFrom(ctx, node.ID, c.owner.Domain, wrappedMeanwhile)
-			switch {
-			case err == nil && fingerprint(secret) == c.owner.Fingerprint:
-				return secret, nil
-			case errors.Is(err, gallery.ErrForbidden) && wrappedMeanwhile():
-				return nil, gallery.ErrConflict
-			}
-			if c.Wrapped.Ciphertext == "" {
-				failure = fetchError(c, other.Region, err)
+			if k.o.Links.Reachable(node.ID) {
+				reachable = append(reachable, node)
+			} else {
+				silent = append(silent, node)
 			}
 		}
 	}
-	return nil, failure
+	return append(reachable, silent...)
 }
 
 // fetchFrom asks a node for a data key. A refusal means that one of the two nodes is behind on the cluster state, so

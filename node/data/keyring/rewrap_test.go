@@ -7,6 +7,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/memservice"
 )
 
 func TestFetchWaitsForALaggingState(t *testing.T) {
@@ -36,4 +37,20 @@ func (p laggingPeer) DataKey(context.Context, gallery.NodeID, gallery.Domain) ([
 		return nil, gallery.ErrForbidden
 	}
 	return []byte("key"), nil
+}
+
+type allBut gallery.NodeID
+
+func (silent allBut) Reachable(id gallery.NodeID) bool { return id != gallery.NodeID(silent) }
+
+func TestSilentNodesAreAskedLast(t *testing.T) {
+	state, wrapped := memservice.New(t).Machine, gallery.WrappedKey{Ciphertext: "key"}
+	set := &gallery.EncryptionSet{Keys: []gallery.RegionKey{{Region: "north", Wrapped: wrapped}, {Region: "south", Wrapped: wrapped}}}
+	for _, key := range set.Keys {
+		silent := state.View().Nodes(key.Region)[0].ID
+		k := &Keyring{o: Options{Region: "west", State: state, Links: allBut(silent)}}
+		if got := k.holders(set); len(got) != 2 || got[1].ID != silent {
+			t.Errorf("with a silent node in %s: %v", key.Region, got)
+		}
+	}
 }

@@ -1,0 +1,43 @@
+package member
+
+import (
+	"testing"
+
+	"loggia/cluster/gossip"
+	"loggia/gallery"
+)
+
+// gossiped lists the members "0", "1" and so on. The first is this node.
+type gossiped []gossip.Member
+
+func (g gossiped) Member(node string) gossip.Member { return g[node[0]-'0'] }
+func (g gossiped) Members() []gossip.Member         { return g }
+func (g gossiped) Impairment() gossip.Impairment    { return g[0].Meta.Impairment }
+
+func TestWorkers(t *testing.T) {
+	alive := func(region string, i gossip.Impairment) gossip.Member {
+		return gossip.Member{State: gossip.IsAlive, Meta: gossip.Meta{Region: region, Impairment: i}}
+	}
+	healthy, far := alive("a", gossip.Impairment{}), alive("b", gossip.Impairment{})
+	noLeader, noStore := alive("a", gossip.Impairment{NoLeader: true}), alive("a", gossip.Impairment{NoStore: true})
+	dead := gossip.Member{State: gossip.IsDead, Meta: healthy.Meta}
+	for name, c := range map[string]struct {
+		members gossiped
+		want    string
+	}{
+		"impaired nodes get no work":     {gossiped{healthy, noLeader, noStore, dead, {State: gossip.IsUnknown}}, "04"},
+		"this node gives way":            {gossiped{noStore, healthy}, "1"},
+		"nobody in the region is better": {gossiped{noStore, noStore, noLeader, dead, far}, "014"},
+		"a lost quorum moves nothing":    {gossiped{noLeader, noLeader, healthy, dead}, "012"},
+	} {
+		got := ""
+		for i := range c.members {
+			if id := string(rune('0' + i)); (Workers{c.members}).Alive(gallery.NodeID(id)) {
+				got += id
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: got the nodes %q, want %q", name, got, c.want)
+		}
+	}
+}
