@@ -14,7 +14,7 @@ type Roster struct {
 	Links  *links.Table
 }
 
-// Alive reports whether gossip does not consider a node dead. Use it to divide work, and Reaches to choose a peer.
+// Alive reports whether gossip does not consider a node dead. Use Workers to divide work, and Reaches to choose a peer.
 func (r Roster) Alive(id gallery.NodeID) bool { return r.Gossip.State(string(id)) != "dead" }
 
 // Reachable reports whether gossip is in touch with a node. Unlike Alive, it is false for one that it has not heard of.

@@ -6,6 +6,7 @@ import (
 
 	"loggia/api/audit"
 	"loggia/gallery"
+	"loggia/node/member"
 )
 
 // ToRegion runs next if this node is in the region in the path, and otherwise forwards the request there.
@@ -30,13 +31,14 @@ func (rt *Router) ToRegion(next http.Handler) http.Handler {
 
 // sendToRegion tries the nodes of a region in order, and streams the response of the first that can be reached.
 func (rt *Router) sendToRegion(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
-	nodes := rt.o.Roster.NodesIn(region)
+	nodes := rt.workersFirst(rt.o.Roster.NodesIn(region))
 	if len(nodes) == 0 {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "forward to region", Resource: string(region), Message: "it has no nodes"}
 	}
+	forwarder := member.Forwarder{Self: rt.o.Self, Links: rt.o.Roster.Links, Peers: rt.o.Peers}
 	var last error
 	for _, n := range nodes {
-		resp, err := rt.o.Peers.Forward(r, n, body)
+		resp, err := forwarder.Forward(r, n, body)
 		if err != nil {
 			last = err
 			continue
@@ -51,6 +53,20 @@ func (rt *Router) sendToRegion(w http.ResponseWriter, r *http.Request, region ga
 		return nil
 	}
 	return last
+}
+
+// workersFirst moves the reachable nodes that have a leader and a store to the front.
+func (rt *Router) workersFirst(nodes []gallery.NodeID) []gallery.NodeID {
+	workers := member.Workers{Gossip: rt.o.Roster.Gossip}
+	var first, others []gallery.NodeID
+	for _, id := range nodes {
+		if rt.o.Roster.Reaches(id) && workers.Alive(id) {
+			first = append(first, id)
+		} else {
+			others = append(others, id)
+		}
+	}
+	return append(first, others...)
 }
 
 // stream copies a response and flushes after each read.

@@ -113,7 +113,7 @@ func (w Workers[K, T]) Run(ctx context.Context) error {
 }
 
 // Liveness is gossip's opinion of a node, by which controllers divide work. A wrong one only delays or duplicates work.
-// member.Roster implements it.
+// member.Roster and member.Workers implement it.
 type Liveness interface {
 	Alive(gallery.NodeID) bool
 }
