@@ -68,6 +68,7 @@ type Manager struct {
 	newerSegments sync.Map // store id to *newerSegment
 	inUse         sync.Map // store id to blobstore.Store, for SeesProbe
 	readGuards    sync.Map // store id to *readGuard, while it is in service
+	overruled     sync.Map // store id to why this node cannot read it, while another node can
 	refusals      sync.Map // store name to the error that keeps it out of service until the process ends
 }
 
@@ -251,20 +252,26 @@ func (m *Manager) renew(ctx context.Context, c config.Store, s *store) {
 	}
 }
 
-// reportHealth reports a store's state when it changes, and once per reportInterval.
+// reportHealth reports a store's state when it changes, when the record is wrong, and once per reportInterval.
 func (m *Manager) reportHealth(ctx context.Context, s *store) {
 	t := time.NewTicker(reportInterval)
 	defer t.Stop()
-	var reported command.StoreSetState
+	compare := time.NewTicker(compareInterval)
+	defer compare.Stop()
+	defer m.overruled.Delete(s.id)
+	var reported healthReport
 	if row := m.o.State.View().Store(s.id); row != nil {
 		reported.State = row.State
 		reported.Reason = row.Reason
 	}
 
 	for {
+		due, comparing := false, false
 		select {
 		case <-t.C:
-			reported.State = ""
+			due = true
+		case <-compare.C:
+			comparing = true
 		case <-s.changed:
 		case <-ctx.Done():
 			return
@@ -274,6 +281,18 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 		if row == nil {
 			continue
 		}
+		if st, reason, _ := s.health(); isDown(st) && reported.overruled(row) {
+			m.overruled.Store(s.id, reason)
+			continue
+		}
+		m.overruled.Delete(s.id)
+		if comparing && !s.disputes(ctx, row, reported) {
+			continue
+		}
+		if due || comparing {
+			reported.State = ""
+		}
+
 		st, reason, capacity := s.health()
 		if reported.State == "" && st == gallery.StoreOK && row.State == gallery.StoreFull {
 			_ = s.writes.test(ctx) // another node may have seen a write fail
@@ -291,7 +310,7 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 			t.Reset(reportRetry)
 			continue
 		}
-		reported = report
+		reported = healthReport{report, row.Nodes}
 		t.Reset(reportInterval)
 	}
 }

@@ -58,7 +58,12 @@ func (m *Manager) Problems() (out []v1.Problem) {
 			Store:   row.Path(),
 			Advice:  "Check the disks and the log of the server at " + row.Location + ", and the network to it.",
 		}
+		reason, overruled := m.overruled.Load(row.ID)
 		switch err := guard.(*readGuard).failed(); {
+		case overruled:
+			p.Detail = gallery.ErrorText(fmt.Sprintf("%s cannot read the store, although another node can: %s", node, reason))
+			p.Advice = "Check that node's mount of " + row.Location + ", or its network link and credentials."
+			out = append(out, nodehealth.ReadsFail.New(p))
 		case errors.Is(err, errSlowReads):
 			p.Detail = fmt.Sprintf("the store is slow: %s reads image data at %v", node, err)
 			out = append(out, nodehealth.ReadsSlow.New(p))
