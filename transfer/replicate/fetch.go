@@ -17,6 +17,9 @@ import (
 // defaultStall is how long a source may send nothing before its request fails.
 const defaultStall = time.Minute
 
+// minSilence is how long a canceled request must have waited to mark its source as silent. It then ranks last.
+const minSilence = time.Second
+
 var errStalled = errors.New("source stalled")
 
 // delivery describes how to process the frames of one response.
@@ -85,6 +88,9 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 		return err
 	})
 
+	if watched.Err() != nil && received.Load() == 0 && r.sourceSet.now().Sub(began) >= minSilence {
+		s.speed.silent.Store(true)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)

@@ -17,6 +17,7 @@ type ranked struct {
 
 // rank sorts sources stably, best first. Unmeasured sources count as the fastest, so that they are measured soon. With
 // link costs, the nearest come first, unless they are much slower than the fastest. Otherwise the fastest come first.
+// Silent sources come last.
 func rank(list []*sourceState) {
 	order := make([]ranked, len(list))
 	best := 0.0
@@ -40,6 +41,22 @@ func rank(list []*sourceState) {
 	for i, r := range order {
 		list[i] = r.sourceState
 	}
+	silentLast(list)
+}
+
+// silentLast moves the silent sources to the end of the list, and otherwise keeps its order.
+func silentLast(list []*sourceState) {
+	var silent []*sourceState
+	n := 0
+	for _, s := range list {
+		if s.speed.silent.Load() {
+			silent = append(silent, s)
+			continue
+		}
+		list[n] = s
+		n++
+	}
+	copy(list[n:], silent)
 }
 
 // byRate orders unmeasured sources first, and the others by descending rate.
@@ -81,5 +98,7 @@ func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 	for i, s := range known {
 		healthy[at[i]] = s.sourceState
 	}
-	return append(healthy, failedRecently...)
+	all := append(healthy, failedRecently...)
+	silentLast(all)
+	return all
 }

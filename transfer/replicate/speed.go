@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"loggia/internal/budget"
@@ -50,10 +51,15 @@ type speed struct {
 	link *inflight.Link // sizes the window; its latency is the time to the first frame
 
 	failedAt time.Time // time of the last failed request
+
+	// silent means that a request was given up before its first frame, and that no frame has arrived since. Such a source
+	// gets no rate, so it would otherwise be the first choice of every run.
+	silent atomic.Bool
 }
 
 // recordFirstFrame records the time from a request to its first frame.
 func (s *speed) recordFirstFrame(kind pack.Kind, took time.Duration, bytes int) {
+	s.silent.Store(false)
 	if kind == pack.Data {
 		s.link.RecordFirstData(took, bytes)
 		return
