@@ -52,7 +52,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test test-repeat cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
+.PHONY: simulate-liveness test-wan simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: generate test-emulated docs manual lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
@@ -255,7 +255,7 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, about FUZZTOTAL in a
 
 SIMULATE := $(GO) test -tags full -vet=off -count=1 -timeout 0 ./testing/simulation
 
-simulate: simulate-model simulate-stores ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 200 and 300)
+simulate: simulate-model simulate-stores simulate-liveness ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 200, 300 and 200)
 
 simulate-model:
 	@LOGGIA_SEEDS=$(or $(N),200) $(SIMULATE) -run '^TestModel$$'
@@ -265,10 +265,13 @@ simulate-stores:
 	@LOGGIA_SEEDS=$(or $(N),10) $(SIMULATE) -run '^Test(NoFalseAlarms|RestoreOfAnyAge|RevertOfAnyNodes)$$'
 	@LOGGIA_TROUBLES=12 $(SIMULATE) -count=$(or $(N),10) -run '^TestWholeSystem$$'
 
+simulate-liveness:
+	@LOGGIA_SEEDS=$(or $(N),200) $(SIMULATE) -run '^TestLiveness'
+
 # The seeds are fixed, so that a failure is most likely due to the change under test.
-test-simulation: ## three seeds each of the reference model and of silent faults in stores, and one of restores
+test-simulation: ## three seeds each of the reference model, of silent faults in stores and of liveness, and one of restores
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=3 $(GO_TEST) -tags full -run '^Test(Model|SilentFaults)$$' ./testing/simulation 2>&1 | $(BIN)/testreport
+	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=3 $(GO_TEST) -tags full -run '^Test(Model|SilentFaults|Liveness.*)$$' ./testing/simulation 2>&1 | $(BIN)/testreport
 	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=1 $(GO_TEST) -tags full -run '^TestRestoreOfAnyAge$$' ./testing/simulation 2>&1 | $(BIN)/testreport
 
 planted: test-mutation
@@ -296,10 +299,14 @@ test-power: build ## cut the power of nodes and an agent under load (root; ARGS=
 	@scripts/setup.sh test
 	$(GO) test -tags full -count=1 -v -timeout 60m -exec 'unshare --mount' ./testing/system/power -loggia $(LOGGIA_BIN) -cuts 9 $(ARGS)
 
-test-gray: ## stalled links and failing stores, with MinIO and Prometheus: doctor and an alert must name each
+test-gray: test-wan ## stalled links and failing stores, with MinIO and Prometheus: doctor and an alert must name each
 	@scripts/setup.sh test
 	@$(GO) run ./scripts/s3install minio
 	$(GO) test -tags full,gray -count=1 -v -parallel 5 -timeout 20m -run '^TestGrayFailures$$' ./testing/e2e $(ARGS)
+
+test-wan: build ## the first stage of test-gray: silent, closed and slow links between network namespaces (root)
+	@scripts/setup.sh wan
+	$(GO) test -tags gray -count=1 -v -timeout 15m ./testing/system/wan -loggia $(LOGGIA_BIN) $(ARGS)
 
 test-soak: ## months of daily builds at a constant live size: nothing may grow (ARGS='-builds 3000')
 	$(GO) test -tags full,soak -count=1 -v -timeout 0 -run '^TestSoak$$' ./testing/e2e $(ARGS)

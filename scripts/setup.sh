@@ -4,7 +4,7 @@
 #
 # "all" does not include "boot", "emulated", "hosts", "keycloak", "kubernetes", "mounts", "systemd" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|emulated|hosts|keycloak|kubernetes|mounts|systemd|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|wan|peers|boot|emulated|hosts|keycloak|kubernetes|mounts|systemd|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -101,6 +101,9 @@ mounts curl curl
 peers restic restic
 peers /usr/bin/aws awscli
 peers casync casync
+wan tc iproute2
+wan nsenter util-linux
+wan nft nftables
 demo ip iproute2
 demo nsenter util-linux
 LIST

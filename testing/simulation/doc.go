@@ -8,6 +8,8 @@
 // TestSilentFaults damages the stores of several regions at once, while replicas are removed, drained and collected. An
 // oracle reads the stores at every deletion.
 //
+// TestLiveness heals only a core that holds a quorum, leaves all other faults in place, and requires progress in the core.
+//
 // TestRestoreOfAnyAge restores a backup from a random moment of a history, and takes the later changes over.
 //
 // TestRevertOfAnyNodes returns a random set of nodes to earlier files. The cluster must heal or stop, and lose nothing.

@@ -32,6 +32,9 @@ func (l *Lab) command(ctx context.Context, region, name string, args ...string) 
 // open. It panics on a region that the lab does not have.
 func (l *Lab) Namespace(region string) string { return l.region(region).path() }
 
+// Device is the name of the interface by which each other region reaches a region.
+func (l *Lab) Device(region string) string { return l.region(region).device() }
+
 // Dial connects from a region to an address with a literal IP.
 func (l *Lab) Dial(ctx context.Context, region, network, address string) (net.Conn, error) {
 	var c net.Conn

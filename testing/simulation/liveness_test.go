@@ -1,0 +1,188 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "loggia/api/v1"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/seeded"
+)
+
+// liveness is a cluster with a core: nodes that include a quorum of the voters, and whose stores and links to each other
+// work. The faults of all other nodes and links never end.
+type liveness struct {
+	*sim
+	voters, core []*machine
+	thaw         map[*machine]chan struct{} // for each node whose store is frozen
+
+	owner     *tenant
+	encrypted bool
+	released  build   // what the channel serves before the faults
+	backlog   []build // their only source is outside the core
+	underway  []build // they have a source in the core, and are being replicated when the faults begin
+	hosts     []*agentProcess
+}
+
+var (
+	layoutOfThree = []string{"a1", "b1", "c1"}
+	layoutOfFive  = []string{"a1", "b1", "c1", "d1", "e1"}
+	// In the layouts of 4 nodes, b2 and d1 do not vote.
+	livenessLayouts = [][]string{layoutOfThree, {"a1", "b1", "b2", "c1"}, {"a1", "b1", "c1", "d1"}, layoutOfFive}
+)
+
+// TestLiveness injects random faults, heals only a core, and requires progress in that core (L1). LOGGIA_SEED is the
+// first seed, and LOGGIA_SEEDS the number of seeds.
+func TestLiveness(t *testing.T) {
+	first := seeded.Seed(t)
+	for i := range setting(t, "LOGGIA_SEEDS", 4) {
+		seed := first + uint64(i)
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
+			withLiveness(t, seed, livenessLayouts, func(l *liveness) {
+				l.chooseCore()
+				lasting := l.lastingOutage()
+				l.startWork()
+				for range l.rand.IntN(3) {
+					o := outage{maps.Clone(lasting.links), maps.Clone(lasting.frozenStores), maps.Clone(lasting.frozenNodes)}
+					for range 1 + l.rand.IntN(3) {
+						l.addFault(o, pick(l.sim, l.nodes))
+					}
+					l.impose(o)
+					<-time.After(time.Duration(1+l.rand.IntN(40)) * time.Second)
+				}
+				l.impose(lasting)
+				l.checkProgress()
+			})
+		})
+	}
+}
+
+// withLiveness runs a test in a new cluster with one of the layouts. Its first node leads.
+func withLiveness(t *testing.T, seed uint64, layouts [][]string, test func(*liveness)) {
+	bubble.Test(t, func(t *testing.T) {
+		s := &sim{rand: rand.New(rand.NewPCG(seed, 2)), model: model{}, sessions: map[sessionKey]*session{}}
+		s.cluster = found(t, seed, pick(s, layouts)...)
+		s.operator = &user{name: "operator", token: s.token}
+		l := &liveness{sim: s, thaw: map[*machine]chan struct{}{}}
+		defer l.disconnect()
+		defer l.impose(newOutage()) // so that the nodes can stop
+		l.awaitVoters()
+		test(l)
+	})
+}
+
+func (l *liveness) awaitVoters() {
+	want := len(l.regions) - 1 + len(l.regions)%2
+	l.eventually(documented, l.operator, l.nodes[0], "list the voters", func(ctx context.Context, c *session) error {
+		peers, err := c.RaftPeers(ctx)
+		votes := map[string]bool{}
+		for _, p := range peers.Value {
+			votes[p.Address] = p.Voter
+		}
+		l.voters = keepIf(l.nodes, func(m *machine) bool { return votes[m.conf.Advertise] })
+		return errUnless(err, len(l.voters) == want, peers)
+	})
+}
+
+// chooseCore picks a quorum of the voters, and perhaps more nodes. At least one node stays outside.
+func (l *liveness) chooseCore() {
+	for 2*len(keepIf(l.voters, l.inCore)) < len(l.voters) || len(l.outside()) == 0 {
+		l.core = keepIf(l.nodes, func(m *machine) bool { return l.oneIn(2) && (m != l.nodes[0] || l.oneIn(2)) }) // rarely the leader
+	}
+}
+
+func (l *liveness) inCore(m *machine) bool { return slices.Contains(l.core, m) }
+
+func (l *liveness) outside() []*machine {
+	return keepIf(l.nodes, func(m *machine) bool { return !l.inCore(m) })
+}
+
+// coreRegions returns the regions that have a node in the core.
+func (l *liveness) coreRegions() (names []string) {
+	for _, m := range l.core {
+		names = append(names, m.region)
+	}
+	return slices.Compact(names)
+}
+
+// star leaves only the links of the hub.
+func (l *liveness) star(hub *machine) outage {
+	o := newOutage()
+	for _, a := range l.nodes {
+		for _, b := range l.nodes {
+			if a != hub && b != hub {
+				o.breakLink(a, b, silentLink)
+			}
+		}
+	}
+	return o
+}
+
+// The following tests are the three cases of partial connectivity in "Omni-Paxos: Breaking the Barriers of Partial
+// Connectivity" (Ng, Haridi and Carbone, EuroSys 2023). Data needs a direct link, so their core is the hub and one
+// neighbor. Writes must work on every node that reaches the hub.
+
+// The leader loses the link to one of its two followers.
+func TestLivenessChained(t *testing.T) {
+	withLiveness(t, 1, [][]string{layoutOfThree}, func(l *liveness) {
+		l.core = l.nodes[1:]
+		l.startWork()
+		l.impose(l.star(l.nodes[1]))
+		l.checkWrites(l.nodes)
+		l.checkProgress()
+	})
+}
+
+// Only the hub reaches a quorum, and it still hears the leader.
+func TestLivenessQuorumLoss(t *testing.T) {
+	withLiveness(t, 1, [][]string{layoutOfFive}, func(l *liveness) {
+		l.core = l.nodes[1:3]
+		l.startWork()
+		l.impose(l.star(l.nodes[1]))
+		l.checkWrites(l.nodes)
+		l.checkProgress()
+	})
+}
+
+// Only the hub reaches a quorum, and its log is outdated. Raft cannot elect it, so the list of problems, which doctor
+// prints, must name the hub and a link whose repair ends the outage.
+func TestLivenessConstrainedElection(t *testing.T) {
+	withLiveness(t, 1, [][]string{layoutOfFive}, func(l *liveness) {
+		leader, hub := l.nodes[0], l.nodes[1]
+		l.core = l.nodes[1:3]
+		l.startWork()
+		o := newOutage()
+		o.breakLink(leader, hub, silentLink)
+		l.impose(o)
+		l.checkWrites(l.nodes[2:])
+
+		o = l.star(hub)
+		o.breakLink(leader, hub, silentLink)
+		l.impose(o)
+		<-time.After(time.Minute)
+
+		var ends []*machine
+		l.expectAs(l.operator, documented, writeLimit, "read the remedy", func(ctx context.Context, c *session) error {
+			status, err := c.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
+			for _, p := range status.Problems {
+				if p.Code == "no-leader" && strings.Contains(p.Detail, hub.conf.Advertise) {
+					ends = keepIf(l.nodes, func(m *machine) bool { return strings.Contains(p.Advice, m.conf.Advertise) })
+				}
+			}
+			return errUnless(err, len(ends) == 2, status.Problems)
+		}, l.nodes[1:]...)
+		o.breakLink(ends[0], ends[1], linkFault{name: "repaired"})
+		l.impose(o)
+		l.checkWrites(l.nodes[1:])
+		l.checkProgress()
+	})
+}
