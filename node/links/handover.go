@@ -53,12 +53,16 @@ func (h *Handover) Lead(ctx context.Context) error {
 		for _, c := range better {
 			betterFor[c.ID] = before[c.ID] + handoverInterval
 		}
-		for _, c := range better {
+		for rank, c := range better {
 			if last := h.attempts[c.ID]; time.Since(last.at) < last.pause {
 				continue
 			}
-			proven := c.gain > c.untested && betterFor[c.ID] > settleTime
-			if proven || c.gain == 0 && betterFor[c.ID] > witnessSettleTime {
+			waited := betterFor[c.ID]
+			if rank > 0 { // the report of the best voter may just have arrived later
+				waited -= 2 * pingInterval
+			}
+			proven := c.gain > c.untested && waited > settleTime
+			if proven || c.gain == 0 && waited > witnessSettleTime {
 				h.handOver(ctx, c)
 				break
 			}

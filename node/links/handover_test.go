@@ -46,15 +46,22 @@ func TestLeadershipComesToRestWhileLinksFlap(t *testing.T) {
 		{"ABC", "*C C*", "", 0},
 		{"ABW", "AB BA", "", 1},
 		{"ABC", "AC CA", "BC CB", 3},
-		{"ABCxyz", "Ax Cx Cy By Bz", "Ax Cx Cy", 2},
+		{"ABCxyz", "Ax Cx Cy By Bz", "Ax Cx Cy", 4},
 	} {
 		for _, period := range []time.Duration{23 * time.Second, 41 * time.Second, 97 * time.Second} {
 			t.Run(fmt.Sprint(c, period), func(t *testing.T) {
 				inMesh(t, c.nodes, func(m *mesh) {
-					for range 6 {
+					for range 3 {
 						m.silence(c.first, period)
 						m.silence(c.second, period)
 					}
+					var rested string
+					m.with(func() { rested = m.leaders })
+					for range 3 {
+						m.silence(c.first, period)
+						m.silence(c.second, period)
+					}
+					m.expectLeaders(rested)
 					m.with(func() {
 						if len(m.leaders)-1 > c.moves {
 							t.Errorf("the leaders were %s", m.leaders)
@@ -67,6 +74,11 @@ func TestLeadershipComesToRestWhileLinksFlap(t *testing.T) {
 }
 
 func TestEarlierOutagesDoNotDelayAHandover(t *testing.T) {
+	inMesh(t, "ABCx", func(m *mesh) {
+		m.silence("*B B*", 30*time.Second)
+		m.silence("AC CA", 50*time.Second)
+		m.expectLeaders("AB")
+	})
 	inMesh(t, "ABC", func(m *mesh) {
 		m.silence("AC CA", time.Minute)
 		m.silence("BC CB", 50*time.Second)

@@ -66,6 +66,7 @@ type candidate struct {
 	Member
 	gain      int  // how many more nodes it would serve; may be negative
 	untested  int  // how many of the nodes that are served now it has not tried to reach
+	unsteady  bool // a link of it has failed lately; a witness can wait longer for that than a stranded node
 	unfit     bool // it is known to be a bad choice
 	electable bool // it has been seen to reach a quorum
 }
@@ -106,6 +107,8 @@ func (t *Table) rateLocked(voter Member, members []Member) candidate {
 		}
 		// A restart of the node is an outage of both pairs, so only the difference counts against the candidate.
 		extraOutages := then.outages() - now.outages()
+		lessSteady := m.ID != t.self && extraOutages > 0
+		c.unsteady = c.unsteady || lessSteady && then.recovering(holdDown(then.outages()+1))
 		switch {
 		case m.Removed:
 		case now.down():
@@ -115,7 +118,7 @@ func (t *Table) rateLocked(voter Member, members []Member) candidate {
 			}
 		case then.down():
 			c.gain--
-		case m.ID != t.self && extraOutages > 0 && then.recovering(holdDown(then.outages()+1)):
+		case lessSteady && then.recovering(holdDown(then.outages())):
 			c.gain--
 		case !then.up():
 			c.untested++
@@ -142,7 +145,8 @@ func (t *Table) Preferred(members []Member) (ids []gallery.NodeID) {
 func (t *Table) betterLeaders(members []Member) []candidate {
 	witness := slices.ContainsFunc(members, func(m Member) bool { return m.ID == t.self && m.Witness })
 	return slices.DeleteFunc(t.candidates(members), func(c candidate) bool {
-		relieves := witness && !c.Witness && c.gain == 0
+		equal := c.gain == 0 && !c.unsteady
+		relieves := witness && !c.Witness && equal
 		return c.unfit || !c.electable || c.gain <= 0 && !relieves
 	})
 }
