@@ -36,6 +36,25 @@ func putTransfers(tx *state.Tx, n int) {
 	}
 }
 
+func TestWaitsOfSeveralNodes(t *testing.T) {
+	v := stateWith(t, func(tx *state.Tx) {
+		putTransfers(tx, 1)
+		state.Put(tx, &gallery.Replica{Key: keyOf("waits")})
+	})
+	got := map[gallery.ReplicaKey]detail{}
+	for _, w := range []Wait{
+		{Key: Key{"waits", 1}, Tentative: true}, {Key: Key{"waits", 1}, Note: "why"}, {Key: Key{"waits", 1}, Tentative: true},
+		{Key: Key{"d0", 1}, Note: "claimed since"}, {Key: Key{"removed", 1}},
+	} {
+		node := NewRegistry(nodetest.Clock(time.Now))
+		node.SetWaits([]Wait{w})
+		addWaits(got, v, "b", node.Live())
+	}
+	if len(got) != 1 || got[keyOf("waits")].Note != "why" {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestOnlyMissedPollsAgeATransfer(t *testing.T) {
 	v := stateWith(t, func(tx *state.Tx) { putTransfers(tx, 100) })
 	clock, nodes := now, &workers{}

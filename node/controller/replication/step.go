@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -55,8 +56,10 @@ func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) ti
 			l.histories[key].evictedUntil = now.Add(evictionTime)
 		}
 	}
+	// The pools are sized for the jobs of one link, and a job whose store hangs cannot return its packs.
+	stalls := slices.ContainsFunc(s.demands, func(r *demand) bool { return r.idle >= stallTime })
 	for _, r := range d.start {
-		l.start(ctx, v, r, work)
+		l.start(ctx, v, r, stalls || len(l.jobs) >= linkSlots, work)
 	}
 	for _, r := range s.demands {
 		if r.phase != running {
@@ -117,12 +120,12 @@ func (l *Loop) stopIfOutdated(v *state.View, j *job) {
 	}
 }
 
-// start starts a job. l.mu is held.
-func (l *Loop) start(ctx context.Context, v *state.View, r *demand, work *sync.WaitGroup) {
+// start starts a job, which prefers spare memory if it is extra. l.mu is held.
+func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, work *sync.WaitGroup) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	j := &job{l: l, row: v.Replica(r.key), cancel: cancel, startedBlocked: r.blocked(), overtakes: len(r.after) > 0}
 	j.rank.Store(int64(r.rank))
-	if len(l.jobs) >= linkSlots { // the pools are sized for the jobs of one link
+	if extra {
 		j.extra = true
 		ctx = buffer.WithExtra(ctx)
 	}

@@ -41,6 +41,27 @@ func TestSilentSourceKeepsOneLease(t *testing.T) {
 	})
 }
 
+func TestJobBesideAStalledOnePrefersSpareMemory(t *testing.T) {
+	for _, stalls := range []bool{false, true} {
+		bubble.Test(t, func(t *testing.T) {
+			r := newHarness(t, 1)
+			defer r.stop()
+			r.silent.Store(stalls)
+			r.start(1)
+			for n := range 2 {
+				r.publish(n+1, "")
+				time.Sleep(2 * stallTime)
+			}
+			l := r.loops[0]
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			if got := l.jobs[r.Replica(2).Key].extra; got != stalls {
+				t.Errorf("got %v, want %v", got, stalls)
+			}
+		})
+	}
+}
+
 func TestLeaseMovesToTheNodeThatReachesTheSource(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 2)
