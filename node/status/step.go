@@ -63,6 +63,9 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 		out.StepAt = p.NextRetry
 	case p.Reason == gallery.ReasonNoSource:
 		out.Step = StepSource
+	case AwaitsReindex(v, &p): // a node without a lease is not polled for its waits
+		out.Step = StepStore
+		out.ETANote = NoteReindex
 	default:
 		out.Step = StepSlot
 	}

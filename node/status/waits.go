@@ -17,6 +17,21 @@ type Wait struct {
 // MaxWaits is how many waits a node reports, from the front of its queue.
 const MaxWaits = 1000
 
+// NoteReindex is the reason of a replica that AwaitsReindex.
+const NoteReindex = "the store is rebuilding its index"
+
+// AwaitsReindex reports whether a replica's repository is being reindexed in a recovered cluster. Writers see it as empty
+// until then, and would download and store again what it holds. A high priority does not wait.
+func AwaitsReindex(v *state.View, r *gallery.Replica) bool {
+	cluster := v.Cluster()
+	if cluster == nil || cluster.Recovered.IsZero() || r.Priority == gallery.PriorityHigh {
+		return false
+	}
+	row := v.Repository(r.Repository())
+	failed := row.Checked != nil && row.Checked.Failed && row.Checked.Ended.After(cluster.Recovered)
+	return row.Unsure && !failed
+}
+
 // SetWaits replaces the waits with those of the scheduler's last decision.
 func (r *Registry) SetWaits(waits []Wait) {
 	r.mu.Lock()

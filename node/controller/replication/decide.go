@@ -151,6 +151,9 @@ func (p *planner) visitWaiting(r *demand) {
 
 // obstacle returns why a replica cannot start, however much memory is free.
 func (p *planner) obstacle(r *demand) waitReason {
+	if r.reindexing {
+		return waitReindex
+	}
 	if r.blocked() && p.isProbed(r) {
 		if r.storeDown {
 			return waitStore

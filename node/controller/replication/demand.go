@@ -46,9 +46,10 @@ type demand struct {
 	handOver  bool                 // it is blocked here, and another node of the region may not be
 
 	// Of a waiting replica.
-	leased  bool          // this node has its lease from before a restart
-	offered time.Duration // how long it has been left to other nodes
-	evicted bool          // its last job was recently stopped for making no progress
+	leased     bool          // this node has its lease from before a restart
+	offered    time.Duration // how long it has been left to other nodes
+	evicted    bool          // its last job was recently stopped for making no progress
+	reindexing bool          // its repository may turn out to have the data
 
 	// Of a job.
 	epoch     uint64        // of its lease; the maximum until that is granted

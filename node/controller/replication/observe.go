@@ -18,11 +18,14 @@ const (
 	sourcePollInterval = 30 * time.Second
 	// evictionTime is how long a replica stays at the end of the queue after its job was stopped for making no progress.
 	evictionTime = 2 * time.Minute
+	// reindexTimeout is how long a replica waits for the index of its repository.
+	reindexTimeout = 10 * time.Minute
 )
 
 // history is what the loop remembers about an incomplete replica between steps.
 type history struct {
 	offered       time.Time // since when it is left to other nodes
+	reindexUntil  time.Time
 	evictedUntil  time.Time
 	noSourceUntil time.Time // when to look for a source again
 	linksDown     bool      // at the last step
@@ -78,7 +81,7 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r.links, r.linksDown = o.links(complete)
 	r.handOver = r.storeDown && len(o.others) > 0 || r.linksDown && slices.ContainsFunc(r.links, o.othersMayReach)
 	if h.linksDown && !r.linksDown {
-		*h = history{linkReturned: true}
+		*h = history{linkReturned: true, reindexUntil: h.reindexUntil}
 	}
 	h.linksDown = r.linksDown
 
@@ -94,6 +97,10 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 		r.leased = row.Claim != nil
 		r.evicted = h.evictedUntil.After(o.now)
 		r.after = o.backlog.newerReleases(row)
+		if status.AwaitsReindex(o.v, row) {
+			h.reindexUntil = cmp.Or(h.reindexUntil, o.now.Add(reindexTimeout))
+			r.reindexing = h.reindexUntil.After(o.now)
+		}
 		if !h.offered.IsZero() {
 			r.offered = o.now.Sub(h.offered).Abs()
 		}

@@ -129,7 +129,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, 
 		j.extra = true
 		ctx = buffer.WithExtra(ctx)
 	}
-	l.histories[r.key] = &history{linksDown: r.linksDown}
+	l.histories[r.key] = &history{linksDown: r.linksDown, reindexUntil: l.histories[r.key].reindexUntil}
 	l.jobs[r.key] = j
 	l.jobCount.Add(1)
 	work.Go(func() {

@@ -5,8 +5,11 @@ import (
 	"time"
 
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/bubble"
+	"loggia/transfer/buffer"
 )
 
 func TestSilentSourceKeepsOneLease(t *testing.T) {
@@ -59,6 +62,37 @@ func TestJobBesideAStalledOnePrefersSpareMemory(t *testing.T) {
 				t.Errorf("got %v, want %v", got, stalls)
 			}
 		})
+	}
+}
+
+func TestReplicaWaitsForTheReindexAfterARecovery(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	for name, c := range map[string]struct {
+		unsure, failed bool
+		priority       gallery.Priority
+		waited         time.Duration
+		want           string
+	}{
+		"reindexing": {unsure: true, want: "d: the store is rebuilding its index"},
+		"reindexed":  {want: "start d"},
+		"failed":     {unsure: true, failed: true, want: "start d"},
+		"urgent":     {unsure: true, priority: gallery.PriorityHigh, want: "start d"},
+		"too slow":   {unsure: true, waited: reindexTimeout, want: "start d"},
+	} {
+		r, s := newHarness(t, 1), state.New()
+		row := &gallery.Replica{Key: gallery.ReplicaKey{Disk: "d", Region: "b"}, Store: controllertest.Store(2), Priority: c.priority}
+		tx := s.Begin(1, 1, now)
+		state.Put(tx, row)
+		state.Put(tx, &gallery.Cluster{Recovered: now.Add(-time.Hour)})
+		state.Put(tx, &gallery.Repository{Key: row.Repository(), Unsure: c.unsure, Checked: &gallery.Check{Failed: c.failed, Ended: now}})
+		r.Must(tx.Commit())
+		l := New(Options{Region: "b", Repos: r.repos, Pool: buffer.New(0)})
+		l.observe(s.View(), now)
+		later, _ := l.observe(s.View(), now.Add(c.waited))
+		if got := describeDecision(decide(later)); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+		r.stop()
 	}
 }
 

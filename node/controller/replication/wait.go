@@ -16,6 +16,7 @@ const (
 	waitSource
 	waitStalled
 	waitStore
+	waitReindex
 	waitFirstReplica
 	waitNewerRelease
 	waitSharedData
@@ -56,6 +57,9 @@ func (w wait) describe() status.Wait {
 	case waitStore:
 		out.Step = status.StepStore
 		out.Note = "the node cannot read the store"
+	case waitReindex:
+		out.Step = status.StepStore
+		out.Note = status.NoteReindex
 	case waitFirstReplica:
 		out.Note = "after the region's first replica, to copy it locally"
 	case waitNewerRelease:
