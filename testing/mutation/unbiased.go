@@ -14,7 +14,11 @@ func reportUnbiased(ctx context.Context, selected []bug, seeds int) error {
 	// The empty values override a bias in the caller's environment.
 	env := []string{"LOGGIA_SEED=1", "LOGGIA_SEEDS=" + strconv.Itoa(seeds), "LOGGIA_STEPS=", "LOGGIA_OFTEN="}
 	for _, b := range selected {
-		out, failed, err := b.goTest(ctx, env, "-timeout=0", "-run", "^Test(Model|SilentFaults)$", "./testing/simulation")
+		tests := "^Test(Model|SilentFaults)$"
+		if b.tests == livenessTest { // the others heal every fault
+			tests = livenessTest
+		}
+		out, failed, err := b.goTest(ctx, env, "-timeout=0", "-run", tests, "./testing/simulation")
 		if err != nil {
 			return err
 		}

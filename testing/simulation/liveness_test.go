@@ -114,6 +114,20 @@ func (l *liveness) coreRegions() (names []string) {
 	return slices.Compact(names)
 }
 
+// A node that can dial nobody responds to gossip and to the leader, but commits nothing. Others must do its work.
+func TestLivenessWithoutOutboundConnections(t *testing.T) {
+	withLiveness(t, 1, [][]string{layoutOfThree}, func(l *liveness) {
+		l.core = l.nodes[:2]
+		l.startWork()
+		o := newOutage()
+		for _, m := range l.core {
+			o.breakLink(l.nodes[2], m, closedPort)
+		}
+		l.impose(o)
+		l.checkProgress()
+	})
+}
+
 // star leaves only the links of the hub.
 func (l *liveness) star(hub *machine) outage {
 	o := newOutage()
