@@ -46,16 +46,17 @@ func TestClusterRestartsAfterCertificatesExpired(t *testing.T) {
 		c.require(os.RemoveAll(filepath.Join(dir, "raft", "applied")))
 
 		time.Sleep(2 * pki.NodeLife)
-		for _, m := range c.nodes {
+		for _, m := range members {
 			c.start(m)
 		}
 		for _, m := range members {
 			c.ready(m)
 		}
 		c.issueJoinToken(cl)
-		if c.within(time.Minute, removed.Ready) == nil {
-			t.Error("the removed node is back in the cluster")
+		if c.tryStart(removed) == nil {
+			t.Error("the removed node has started")
 		}
+		c.checkFenced("was removed from the cluster", removed)
 		c.awaitGossip(cl, 3)
 	})
 }
