@@ -1,6 +1,8 @@
 package node
 
 import (
+	"loggia/internal/budget"
+	"loggia/node/config"
 	"loggia/transfer/buffer"
 	"loggia/transfer/codec"
 	"loggia/transfer/frame"
@@ -16,29 +18,25 @@ type memory struct {
 	decoder               *codec.Decoder
 }
 
-// The pools' shares of the budget, and the number of codec workers. There is one worker per core, but no more than one
-// per budgetPerCodec bytes of the budget, and never fewer than minCodecWorkers.
-const (
-	packShare       = 0.5
-	readShare       = 0.3
-	minCodecWorkers = 2
-	budgetPerCodec  = 5 << 20
+// limitsOf returns the table that sizes a node's pools, caches and queues. A simulated node ignores the machine's memory.
+func limitsOf(m config.Memory, w World) budget.Node {
+	s := budget.NodeSettings{Memory: int64(m.Limit), Buffers: int64(m.Buffers), ReadCache: int64(m.ReadCache), Cores: w.budget.Cores()}
+	if chosen := m.LimitGiven() || m.Limit != budget.NodeLimit; !chosen {
+		s.Memory = budget.Usual
+		if w.budget != nil {
+			s.Memory = budget.ProcessMemory()
+		}
+	}
+	return budget.ForNode(s)
+}
 
-	// importBuffers is the memory of imports in bytes, allocated while one runs. It is separate from the upload pools,
-	// because an import waits for its own upload and must not hold the buffers that the upload needs.
-	importBuffers = 32 << 20
-)
-
-func newMemory(budget int64, cores int, spare *buffer.Spare) (*memory, error) {
-	packs := int64(float64(budget) * packShare)
-	reads := int64(float64(budget) * readShare)
-	m := &memory{packs: spare.NewPool(packs), reads: spare.NewClientPool(reads), scratch: spare.NewPool(budget - packs - reads)}
-	codecWorkers := max(minCodecWorkers, min(cores, int(budget/budgetPerCodec)))
+func newMemory(limits budget.Node, spare *buffer.Spare) (*memory, error) {
+	m := &memory{packs: spare.NewPool(limits.Packs), reads: spare.NewClientPool(limits.Reads), scratch: spare.NewPool(limits.Scratch)}
 	var err error
-	if m.encoder, err = codec.NewEncoder(codecWorkers, frame.MaxPlain); err != nil {
+	if m.encoder, err = codec.NewEncoder(limits.CodecWorkers, frame.MaxPlain); err != nil {
 		return nil, err
 	}
-	m.decoder, err = codec.NewDecoder(codecWorkers)
+	m.decoder, err = codec.NewDecoder(limits.CodecWorkers)
 	return m, err
 }
 

@@ -67,6 +67,7 @@ type Node struct {
 	credentials *member.Credentials
 	port        *port.Port
 	intake      *admission.Intake
+	limits      budget.Node
 	spare       *buffer.Spare // see SetSpareMemory
 	polls       *longpoll.Pool
 	machine     *machine.Machine
@@ -140,6 +141,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 		fatal:   make(chan error, 1),
 		metrics: prometheus.NewRegistry(),
 		intake:  admission.NewIntake(w.budget.Cores()),
+		limits:  limitsOf(o.Memory, w),
 		spare:   buffer.NewSpare(0),
 	}
 	n.life.log, n.files.node = log, n

@@ -83,7 +83,7 @@ func (n *Node) newRegional(
 	rights access.Rights, services service.Services, keys *keyring.Keyring, live *status.Registry,
 ) (_ *regional, err error) {
 	r := &regional{n: n, keys: keys, live: live, seeds: download.NewSeeds()}
-	if r.memory, err = newMemory(int64(n.config.Memory.Buffers), n.world.budget.Cores(), n.spare); err != nil {
+	if r.memory, err = newMemory(n.limits, n.spare); err != nil {
 		return nil, err
 	}
 	if err := r.buildStores(); err != nil {
@@ -263,7 +263,7 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 		Seeds:      r.seeds,
 		Deltas:     r.deltas,
 		Serve:      r.serving,
-		CacheBytes: int64(n.config.Memory.ReadCache),
+		CacheBytes: n.limits.ReadCache,
 	})
 
 	r.pages = &pages.Store{
@@ -388,7 +388,7 @@ func (r *regional) buildImports() {
 		Live:    r.live,
 		Pages:   r.pages,
 		Disk:    func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
-		Pool:    buffer.New(importBuffers),
+		Pool:    buffer.New(n.limits.Imports),
 		Zstd:    r.memory.decoder,
 		TempDir: n.dir.Temp(),
 		Log:     n.logger("imports"),
