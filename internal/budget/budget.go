@@ -21,6 +21,9 @@ const (
 	minConnections = 4
 	// maxBorrowers is how many transfers can join without memory while another holds all of it. Each is charged 1 byte.
 	maxBorrowers = 1 << 10
+	// A reserve has 1/reserveShare of its parent's memory, up to maxReserve bytes.
+	reserveShare = 4
+	maxReserve   = 32 << 20
 )
 
 // Limits is what the transfers of a process may use together.
@@ -36,6 +39,7 @@ type Budget struct {
 	limits Limits
 	live   bool // the limit on open files is read for each use, because prlimit can change it
 	memory *admission.Limiter
+	parent *Budget // of a reserve
 
 	mu        sync.Mutex
 	transfers int // that have joined, or wait to
@@ -60,6 +64,17 @@ func Alone() *Budget { return New(machineLimits()) }
 
 func machineLimits() Limits {
 	return Limits{Memory: clientBuffers(clientMemory(os.DirFS("/"))), Cores: runtime.GOMAXPROCS(0), Descriptors: descriptorLimit()}
+}
+
+// NewReserve returns a budget for urgent transfers, which never wait for those of b. Such a transfer joins b if that is
+// possible at once. Otherwise it gets memory beyond b's limit, and waits only for other transfers of the same reserve.
+func (b *Budget) NewReserve() *Budget {
+	limits := b.limits
+	limits.Memory = min(maxReserve, limits.Memory/reserveShare)
+	reserve := New(limits)
+	reserve.live = b.live
+	reserve.parent = b
+	return reserve
 }
 
 // Cores returns how many goroutines can compute at once.
@@ -92,7 +107,7 @@ func (b *Budget) Connections(most int) int {
 
 // NewLink returns a link whose window starts at floor, and can widen as far as the cores and connections allow.
 func (b *Budget) NewLink(floor int) *inflight.Link {
-	o := inflight.Options{Floor: floor, Ceiling: b.Connections(min(inflight.Max, requestsPerCore*b.Cores()))}
+	o := inflight.Options{Floor: floor, Cores: b.Cores(), Ceiling: b.Connections(min(inflight.Max, requestsPerCore*b.Cores()))}
 	if b != nil {
 		o.CPU = b.limits.CPU
 	}
@@ -105,6 +120,11 @@ func (b *Budget) Join(ctx context.Context, memory int64) (*Share, error) {
 	if b == nil {
 		b = Alone()
 	}
+	if b.parent != nil {
+		if share := b.parent.tryJoin(memory); share != nil {
+			return share, nil
+		}
+	}
 	memory = max(1, min(memory, b.limits.Memory))
 
 	b.count(1)
@@ -114,6 +134,17 @@ func (b *Budget) Join(ctx context.Context, memory int64) (*Share, error) {
 		return nil, err
 	}
 	return &Share{budget: b, slot: slot, held: memory}, nil
+}
+
+// tryJoin is Join without waiting. It returns nil if the memory is not free.
+func (b *Budget) tryJoin(memory int64) *Share {
+	memory = max(1, min(memory, b.limits.Memory))
+	slot, err := b.memory.TryAcquire(admission.Request{Weight: memory})
+	if err != nil {
+		return nil
+	}
+	b.count(1)
+	return &Share{budget: b, slot: slot, held: memory}
 }
 
 // count changes the number of transfers and returns it.

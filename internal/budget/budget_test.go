@@ -69,3 +69,28 @@ func TestTransferWaitsForItsLeastMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestReserveWaitsOnlyForItsOwnTransfers(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const memory = 64 << 20
+		b := New(Limits{Memory: memory, Cores: 2})
+		reserve := b.NewReserve()
+		alone := join(t, reserve, 1<<20)
+		if !alone.Grow(memory / 2) {
+			t.Error("an urgent transfer cannot use a budget that is free")
+		}
+		alone.Close()
+
+		join(t, b, memory)
+		go b.Join(t.Context(), memory)
+		synctest.Wait()
+		if held := join(t, reserve, memory).Held(); held != memory/reserveShare {
+			t.Errorf("%d bytes beyond the budget, want %d", held, memory/reserveShare)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := reserve.Join(ctx, 1<<20); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("joining a reserve that is used up: %v", err)
+		}
+	})
+}

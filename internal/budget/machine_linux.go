@@ -60,7 +60,8 @@ type cpuSample struct {
 // statTick is the unit of /proc/stat on all architectures that Go supports.
 const statTick = 10 * time.Millisecond
 
-// parseStat reads the first line of /proc/stat. Waiting for a disk counts as idle, and time that a hypervisor took does not.
+// parseStat reads the first line of /proc/stat. Waiting for a disk and work of low priority count as idle, and time that a
+// hypervisor took does not.
 func parseStat(text []byte) (idle, total time.Duration) {
 	line, _, _ := bytes.Cut(text, []byte("\n"))
 	fields := bytes.Fields(line)
@@ -73,7 +74,7 @@ func parseStat(text []byte) (idle, total time.Duration) {
 			return 0, 0
 		}
 		total += time.Duration(ticks) * statTick
-		if i == 3 || i == 4 {
+		if i == 1 || i == 3 || i == 4 {
 			idle += time.Duration(ticks) * statTick
 		}
 	}

@@ -32,7 +32,7 @@ func TestMachineReportsItsLoad(t *testing.T) {
 	if s := machineCPU().(procCPU).sample(); s.own <= 0 || s.idle > s.total {
 		t.Errorf("%+v", s)
 	}
-	if idle, total := parseStat([]byte("cpu  1 2 3 40 5 6 7 8 9 10\ncpu0 1")); idle != 45*statTick || total != 72*statTick {
+	if idle, total := parseStat([]byte("cpu  1 2 3 40 5 6 7 8 9 10\ncpu0 1")); idle != 47*statTick || total != 72*statTick {
 		t.Errorf("%v of %v idle", idle, total)
 	}
 }

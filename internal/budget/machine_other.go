@@ -6,5 +6,5 @@ import "loggia/internal/inflight"
 
 func descriptorLimit() int { return 0 }
 
-// machineCPU returns nil, so a window follows only the effect of its requests.
+// machineCPU returns nil, because the load is unknown on this system.
 func machineCPU() inflight.CPU { return nil }

@@ -13,9 +13,9 @@ const (
 	minUsefulShare  = 0.7
 	minUsefulFloors = 1.25
 
-	// busyIdle is the idle share of the cores below which a window narrows, by at most 12% in each round. From an idle share
-	// of 28% on, it may double.
-	busyIdle = 0.03
+	// On a near link, a window widens by at most one request for each core in stepTime, and on others faster in proportion
+	// to the latency. Few cores are soon the limit, and small steps show that before many connections have been opened.
+	stepTime = 400 * time.Millisecond
 
 	// Each request beyond the floor needs every connection to carry ratePerExtra bytes per second, or tripBytesPerExtra in
 	// each round trip. Transfers that compete for a link see the same rate, so they stop at the same window instead of
@@ -46,9 +46,11 @@ const (
 // controller sizes a window by the effect of its requests.
 //
 // It knows the best rate that one request has had. The throughput divided by that rate is the number of useful requests.
-// While that number rises with the window, the window doubles. On a full link it stays the same, and so does the window.
+// While that number rises with the window, the window widens. If the link or a machine is the limit, it stays the same, and
+// so does the window.
 type controller struct {
 	floor, ceiling float64 // 0 selects the default
+	cores          float64 // 0 if unknown
 	extra          float64 // requests beyond the floor
 
 	rate float64 // bytes per second of one request in the last round
@@ -65,7 +67,8 @@ type controller struct {
 	nextTrial    time.Time
 	inTrial      bool
 
-	slow slowLink
+	plateau plateau
+	slow    slowLink
 }
 
 // window returns the number of requests for a transfer with its own floor.
@@ -79,6 +82,7 @@ func (c *controller) window(floor int) int {
 
 // resume keeps the window of a link that has been unused, until new rounds have judged it.
 func (c *controller) resume(now time.Time) {
+	c.plateau = plateau{}
 	c.heldSince = now
 	c.nextTrial = now.Add(trialInterval)
 }
@@ -112,8 +116,11 @@ func (c *controller) update(now time.Time, m measurement, open int, latency time
 	}
 	if c.extra > 0 && (c.inTrial && faster || !c.inTrial && now.After(c.nextTrial)) {
 		c.inTrial = true
-		c.narrow(now, min(c.extra, trialShare*useful-floor), open)
+		c.narrow(now, trialShare*useful-floor, open)
 		return
+	}
+	if settled && !c.inTrial {
+		c.plateau.update(now, m, c.best, floor, max(minPeriod, holdTrips*latency))
 	}
 	if c.extra == 0 || c.inTrial {
 		c.inTrial = false
@@ -123,15 +130,17 @@ func (c *controller) update(now time.Time, m measurement, open int, latency time
 	if useful >= gain*floor*minUsefulShare {
 		c.retryPause = 0
 	}
-	change := growth(m.idle)
-	if !settled {
-		change = max(0, change) // the load does not show the last step yet
-	}
 	wanted := c.justified(floor, useful, m, latency)
-	c.follow(now, wanted, max(minHold, holdTrips*latency), open, (floor+c.extra)*change)
+	if limit := c.plateau.limit; limit > 0 {
+		wanted = min(wanted, limit-floor)
+		if c.extra > limit-floor {
+			c.shrink(now, limit-floor, open)
+		}
+	}
+	c.follow(now, wanted, max(minHold, holdTrips*latency), open, c.step(floor, m, latency))
 }
 
-// justified returns how many requests beyond the floor a round has justified, regardless of the CPU load.
+// justified returns how many requests beyond the floor a round has justified.
 func (c *controller) justified(floor, useful float64, m measurement, latency time.Duration) float64 {
 	if useful < minUsefulShare*m.requests && useful < minUsefulFloors*floor {
 		return 0
@@ -140,19 +149,18 @@ func (c *controller) justified(floor, useful float64, m measurement, latency tim
 	return max(0, min(gain*useful-floor, fair, cmp.Or(c.ceiling, Max)-floor))
 }
 
-// growth returns the share by which a window may change in one round, given the idle share of the cores.
-func growth(idle float64) float64 { return min(gain-1, 4*(idle-busyIdle)) }
+// step returns how many requests the window may gain after a round.
+func (c *controller) step(floor float64, m measurement, latency time.Duration) float64 {
+	perCore := float64(m.took) / float64(stepTime) * max(1, float64(latency)/float64(nearLatency))
+	return min((gain-1)*(floor+c.extra), cmp.Or(c.cores, Max)*perCore)
+}
 
-// follow widens the window to wanted at once, and narrows it after hold. forCPU is how many requests the idle
-// cores allow it to add, or a negative number if they are busy.
-func (c *controller) follow(now time.Time, wanted float64, hold time.Duration, open int, forCPU float64) {
+// follow widens the window toward wanted by at most step, and narrows it after hold.
+func (c *controller) follow(now time.Time, wanted float64, hold time.Duration, open int, step float64) {
 	c.wanted = max(c.wanted, wanted)
 	switch {
-	case forCPU < 0 && c.extra == 0:
-	case forCPU < 0:
-		c.narrow(now, c.extra+forCPU, open)
 	case wanted >= c.extra:
-		c.extra = min(wanted, c.extra+forCPU)
+		c.extra = min(wanted, c.extra+step)
 		c.heldSince = now
 		c.wanted = 0
 	case now.Sub(c.heldSince) >= hold:
@@ -164,10 +172,15 @@ func (c *controller) follow(now time.Time, wanted float64, hold time.Duration, o
 	}
 }
 
+// narrow is shrink, and also starts a new time for which the window keeps its size.
 func (c *controller) narrow(now time.Time, extra float64, open int) {
-	c.extra = max(0, extra)
+	c.shrink(now, extra, open)
 	c.heldSince = now
 	c.wanted = 0
+}
+
+func (c *controller) shrink(now time.Time, extra float64, open int) {
+	c.extra = max(0, min(c.extra, extra))
 	c.narrowed = now
 	c.draining = open
 }

@@ -30,6 +30,7 @@ type scenario struct {
 	before, path path // the link changes from before, if that is set
 	cores        int
 	foreign      float64
+	batch        bool
 	transfers    int   // that start 5 seconds apart; default 1
 	memory       int64 // of the budget; default 640 MiB
 
@@ -42,12 +43,14 @@ func TestWindowsFollowTheirEffect(t *testing.T) {
 		"near, 2 cores":              {path: nearPath, cores: 2, rate: 180, requests: 5},
 		"near, 16 cores":             {path: nearPath, cores: 16, rate: 1100, requests: 36},
 		"near, 64 cores":             {path: nearPath, cores: 64, rate: 1100, requests: 36},
-		"near, busy cores":           {path: nearPath, cores: 16, foreign: 1, rate: 90, requests: 4},
+		"near, busy cores":           {path: nearPath, cores: 16, foreign: 1, rate: 90, requests: 5},
 		"40 ms, 2 cores":             {path: cloud, cores: 2, rate: 180, requests: 10},
 		"40 ms, 16 cores":            {path: cloud, cores: 16, rate: 1100, requests: 48},
-		"40 ms, busy cores":          {path: cloud, cores: 64, foreign: 1, rate: 90, requests: 4},
-		"200 ms, 2 cores":            {path: long, cores: 2, rate: 170, requests: 24},
+		"40 ms, busy cores":          {path: cloud, cores: 64, foreign: 1, rate: 90, requests: 5},
+		"200 ms, 2 cores":            {path: long, cores: 2, rate: 185, requests: 30},
 		"200 ms, 64 cores":           {path: long, cores: 64, rate: 600, requests: 64},
+		"200 ms, batch work":         {path: long, cores: 64, batch: true, rate: 600, requests: 64},
+		"200 ms, busy cores":         {path: long, cores: 2, foreign: 1, rate: 90, requests: 20},
 		"200 ms, little memory":      {path: long, cores: 64, memory: 32 << 20, rate: 135, requests: 14},
 		"200 ms, a request limit":    {path: limited(long, 10), cores: 64, rate: 75, requests: 10},
 		"near, a limit of 2":         {path: limited(nearPath, 2), cores: 16, rate: 120, requests: 3},
@@ -65,7 +68,7 @@ func TestWindowsFollowTheirEffect(t *testing.T) {
 	} {
 		for _, upload := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, upload %v", name, upload), func(t *testing.T) {
-				m := &machine{path: cmp.Or(c.before, c.path), cores: c.cores, foreign: c.foreign, upload: upload}
+				m := &machine{path: cmp.Or(c.before, c.path), cores: c.cores, foreign: c.foreign, batch: c.batch, upload: upload}
 				m.simulate(t, cmp.Or(c.memory, 640<<20), func(t *testing.T) { c.run(t, m) })
 			})
 		}

@@ -19,6 +19,7 @@ const (
 	quietRequests = 4
 	slowRate      = 1 << 20
 	queuedTTL     = 5 * time.Minute
+	busyIdle      = 0.03 // the cores are busy if less than this share of them is idle
 
 	// readTime is how long a busy node may take to read the first data of a response from a near store.
 	readTime = 60 * time.Millisecond
@@ -31,7 +32,7 @@ const (
 // latency estimates the time from a request to its first response bytes, without queueing.
 type latency struct {
 	samples     []latencySample // oldest first
-	bare        time.Duration   // the last argument of RecordLatency
+	bare        time.Duration   // the latency of responses without image data
 	sawData     bool            // a sample has come from a request for image data
 	contended   bool            // the last round found busy cores or a slow, shared link
 	requestRate float64         // bytes per second of the last request of at least minRateBytes
@@ -52,7 +53,8 @@ func (l *Link) Latency() time.Duration {
 	return l.latency.least()
 }
 
-// Distant reports whether the latency is so long that a reader should spend memory on reading ahead.
+// Distant reports whether the latency is so long that a reader should spend memory on reading ahead, and that
+// connections differ in speed. Every other link is near.
 func (l *Link) Distant() bool { return l.Latency() >= nearLatency }
 
 // RecordLatency records how long a request waited for a response that took the server little work.
@@ -62,13 +64,13 @@ func (l *Link) RecordLatency(took time.Duration) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.latency.bare = took
 	l.latency.record(took, l.open)
+	l.latency.bare = min(took, l.latency.least())
 }
 
 // RecordFirstData records how long a request to a node waited for its first bytes of image data. It subtracts an
-// estimate of the node's own work and of the time to transfer those bytes. The subtraction does not go below the last
-// value of RecordLatency.
+// estimate of the node's own work and of the time to transfer those bytes. The subtraction does not go below the
+// latency that RecordLatency has shown.
 func (l *Link) RecordFirstData(took time.Duration, bytes int) {
 	if l == nil {
 		return

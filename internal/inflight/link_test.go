@@ -126,3 +126,13 @@ func TestNearNodeDoesNotHideADistantStore(t *testing.T) {
 		}
 	}
 }
+
+func TestOneSlowResponseDoesNotMakeANodeDistant(t *testing.T) {
+	l := &Link{}
+	l.RecordLatency(ms)
+	l.RecordLatency(30 * ms)
+	l.RecordFirstData(50*ms, pieceSize)
+	if l.Distant() {
+		t.Errorf("latency of %s, want 1 ms", l.Latency())
+	}
+}

@@ -35,6 +35,7 @@ type machine struct {
 	path
 	cores   int
 	foreign float64 // the share of the cores that other processes use
+	batch   bool    // work of the lowest priority uses all CPU time that is left
 	upload  bool    // requests report their bytes only at the end
 
 	budget    *budget.Budget
@@ -184,7 +185,9 @@ func (m *machine) move() {
 			return m.advance(tr, r, bytes)
 		})
 	}
-	m.idle += max(0, free*step.Seconds()-moved/coreRate)
+	if !m.batch {
+		m.idle += max(0, free*step.Seconds()-moved/coreRate)
+	}
 	m.total += float64(m.cores) * step.Seconds()
 }
 
