@@ -10,10 +10,12 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+
+	"loggia/internal/textinput"
 )
 
 // MemoryVariable names the environment variable that replaces the default for the most memory that transfers may raise a
-// process to. Its value is a number of bytes, as Kubernetes writes a pod's memory request.
+// process to. Its value is a size such as 512MiB, or a number of bytes, as Kubernetes writes a pod's memory request.
 const MemoryVariable = "LOGGIA_MEMORY_BUDGET"
 
 const (
@@ -49,10 +51,9 @@ func CheckVariable() error {
 
 // fromVariable returns 0 if the variable is unset or 0, which is how Kubernetes writes a missing request.
 func fromVariable() (int64, error) {
-	text := os.Getenv(MemoryVariable)
-	n, err := strconv.ParseInt(cmp.Or(text, "0"), 10, 64)
-	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%s=%q: must be a number of bytes, such as 402653184; correct or unset it", MemoryVariable, text)
+	n, err := textinput.ParseBytes(cmp.Or(textinput.Trim(os.Getenv(MemoryVariable)), "0"))
+	if err != nil {
+		return 0, fmt.Errorf("%s=%w; correct or unset it", MemoryVariable, err)
 	}
 	return n, nil
 }

@@ -55,13 +55,13 @@ func TestDefaultFollowsTheMachine(t *testing.T) {
 
 func TestVariableReplacesTheDefault(t *testing.T) {
 	root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal: 67108864 kB")}}
-	for value, want := range map[string]int64{"402653184": 384 << 20, "0": 1 << 30, "": 1 << 30} {
+	for value, want := range map[string]int64{"402653184": 384 << 20, "384Mi": 384 << 20, " 512 MiB\r": 512 << 20, "0": 1 << 30, "": 1 << 30} {
 		t.Setenv(MemoryVariable, value)
 		if got := Default(root); got != want || CheckVariable() != nil {
 			t.Errorf("%q: %d bytes, want %d (%v)", value, got, want, CheckVariable())
 		}
 	}
-	for _, value := range []string{"384Mi", "-1"} {
+	for _, value := range []string{"much", "-1"} {
 		t.Setenv(MemoryVariable, value)
 		if CheckVariable() == nil {
 			t.Errorf("%q is accepted", value)

@@ -9,7 +9,7 @@ import (
 
 // KernelVariable is the environment variable whose value a program passes to SelectKernel. This package cannot read it,
 // because the state machine imports the package and must not depend on the environment.
-const KernelVariable = "LOGGIA_SHA256"
+const KernelVariable = "LOGGIA_HASH_KERNEL"
 
 const (
 	blockSize = 64 // of SHA-256, in bytes
@@ -120,16 +120,17 @@ func Kernel() Selection {
 	return *selected.Load()
 }
 
-// SelectKernel makes the process use the named kernel. The names "" and "auto" select the preferred one of this CPU.
+// SelectKernel makes the process use the named kernel. Case does not matter. The names "" and "auto" select the preferred
+// one of this CPU.
 func SelectKernel(name string) error {
 	supported := supportedKernels()
 	i := 0
-	if name != "" && name != "auto" {
-		i = slices.IndexFunc(supported, func(k *kernel) bool { return k.name == name })
+	if name != "" && !strings.EqualFold(name, "auto") {
+		i = slices.IndexFunc(supported, func(k *kernel) bool { return strings.EqualFold(k.name, name) })
 	}
 	if i < 0 {
-		return fmt.Errorf("%s is %q, which is not a SHA-256 kernel that this CPU and build support: use auto, %s",
-			KernelVariable, name, strings.Join(KernelNames(), ", "))
+		return fmt.Errorf("%.80q is not a SHA-256 kernel that this CPU and build support: use auto, %s",
+			name, strings.Join(KernelNames(), ", "))
 	}
 	selected.Store(selfTested(supported[i]))
 	return nil

@@ -14,6 +14,7 @@ func TestSelectKernel(t *testing.T) {
 	}
 	for _, name := range names {
 		want[name] = name
+		want[strings.ToUpper(name)] = name
 	}
 	for name, kernel := range want {
 		if err := SelectKernel(name); err != nil || Kernel().Name != kernel || Kernel().Warning() != "" {
@@ -21,7 +22,7 @@ func TestSelectKernel(t *testing.T) {
 		}
 	}
 
-	refused := []string{"avx", "SCALAR"}
+	refused := []string{"avx", "fastest"}
 	for _, k := range kernels {
 		if !k.supported {
 			refused = append(refused, k.name)

@@ -19,7 +19,7 @@ prints 'kernels: \[scalar\]' qemu-x86_64-static -cpu Nehalem digest.test -test.v
 prints 'kernels: \[scalar\]' qemu-x86_64-static -cpu SandyBridge digest.test -test.v
 prints 'kernels: \[avx2 scalar\]' qemu-x86_64-static -cpu Haswell digest.test -test.v
 prints 'kernels: \[scalar\]' qemu-aarch64-static digest-arm64.test -test.v
-refuses 'LOGGIA_SHA256 is "avx2"' env LOGGIA_SHA256=avx2 qemu-x86_64-static -cpu Nehalem "$LOGGIA" context list
+refuses 'LOGGIA_HASH_KERNEL: "avx2"' env LOGGIA_HASH_KERNEL=avx2 qemu-x86_64-static -cpu Nehalem "$LOGGIA" context list
 
 # A variant is a program that runs Loggia in one way.
 variant() { printf '#!/bin/sh\nexec %s "$@"\n' "$2" >"$1" && chmod +x "$1"; }
@@ -27,7 +27,7 @@ variant release "$work/loggia-release"
 variant arm64 "qemu-aarch64-static $work/loggia-arm64"
 variants=(arm64)
 for kernel in sha avx512 avx2 scalar; do
-  variant "$kernel" "env LOGGIA_SHA256=$kernel $LOGGIA"
+  variant "$kernel" "env LOGGIA_HASH_KERNEL=$kernel $LOGGIA"
   if "./$kernel" context list &>/dev/null; then variants+=("$kernel"); else echo "this CPU lacks the kernel $kernel"; fi
 done
 ((${#variants[@]} > 1)) || fail "no kernel runs"

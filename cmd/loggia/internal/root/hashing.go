@@ -1,18 +1,28 @@
 package root
 
 import (
-	"os"
-
+	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
 )
 
-// selectHashKernel selects the SHA-256 implementation (the kernel) that LOGGIA_SHA256 names, and warns if it fails its
+const (
+	// oldKernelVariable also selects a kernel. Dockerfiles use the same name for the checksum of Loggia's download.
+	oldKernelVariable = "LOGGIA_SHA256"
+	// minChecksumLength is longer than any kernel's name, and shorter than a SHA-256 checksum in any notation.
+	minChecksumLength = 32
+)
+
+// selectHashKernel selects the SHA-256 implementation (the kernel) that the environment names, and warns if it fails its
 // self-test.
 func selectHashKernel(ui *output.Printer) error {
-	if err := digest.SelectKernel(os.Getenv(digest.KernelVariable)); err != nil {
-		return clierr.Usagef("%v", err)
+	variable := digest.KernelVariable
+	if input.Getenv(variable, "") == "" && len(input.Getenv(oldKernelVariable, "")) < minChecksumLength {
+		variable = oldKernelVariable
+	}
+	if err := digest.SelectKernel(input.Getenv(variable, "")); err != nil {
+		return clierr.Usagef("%s: %v", variable, err)
 	}
 	if warning := digest.Kernel().Warning(); warning != "" {
 		ui.Warn(warning)
