@@ -16,6 +16,8 @@ type Region struct {
 	Restricted bool `cbor:"31,keyasint,omitempty" since:"10"` // subscriptions need an approved RegionAccess
 	// Leaving means that the read-backs before the region's removal were requested. A node that joins it clears the flag.
 	Leaving bool `cbor:"32,keyasint,omitempty" since:"15"`
+	// Paused, if set, pauses all incomplete replicas of the region, including those that are requested later.
+	Paused *Pause `cbor:"33,keyasint,omitempty" since:"17"`
 }
 
 // StoreClass is the class of a store.
@@ -51,7 +53,15 @@ const (
 type Capacity struct {
 	Total int64 `cbor:"1,keyasint,omitempty"`
 	Free  int64 `cbor:"2,keyasint,omitempty"`
+
+	Reserve int64 `cbor:"3,keyasint,omitempty" since:"17"` // the part of Free that image data must not use
 }
+
+// Usable returns the bytes that image data may still take. It is meaningless if Total is 0.
+func (c Capacity) Usable() int64 { return max(0, c.Free-c.Reserve) }
+
+// Fits reports whether there is space for more bytes. Everything fits into an unknown capacity.
+func (c Capacity) Fits(bytes int64) bool { return c.Total == 0 || bytes <= c.Usable() }
 
 // Store is one bucket or directory of a region.
 type Store struct {
@@ -97,7 +107,7 @@ func (s *Store) AcceptsReplicas() bool { return s.Unserved == "" && !s.Draining 
 // Path returns REGION/NAME.
 func (s *Store) Path() string { return string(s.Region) + "/" + s.Name }
 
-// Move returns the key of the temporary replica that copies k off a draining store.
+// Move returns the key of the temporary replica that copies k to another store.
 // When that replica completes, it replaces k.
 func (k ReplicaKey) Move() ReplicaKey {
 	k.Slot += MaxSlot

@@ -85,6 +85,7 @@ type Replica struct {
 	Paused    *Pause        `cbor:"19,keyasint,omitempty" since:"3"` // if set, no lease is granted; transferred data is kept
 
 	CopiedLocally int64 `cbor:"50,keyasint,omitempty" since:"10"` // the part of Progress.Sent that came from the same region
+	Spreading     bool  `cbor:"51,keyasint,omitempty" since:"17"` // it is a move that an operator requested without a drain
 }
 
 // Whole reports whether the replica is complete and can be read.

@@ -102,7 +102,7 @@ func (s *Store) Validate() error {
 	f.text("location", s.Location, MaxText)
 	f.unless(s.State == "" || s.State.Valid(), "state", "ok, full, unavailable or forbidden")
 	f.text("reason", s.Reason, MaxLastError)
-	f.unless(s.Capacity.Total >= 0 && s.Capacity.Free >= 0, "capacity", "not negative")
+	f.unless(s.Capacity.Total >= 0 && s.Capacity.Free >= 0 && s.Capacity.Reserve >= 0, "capacity", "not negative")
 	f.unless(len(s.Abilities) <= MaxAbilities && (len(s.Abilities) == 0 || json.Valid(s.Abilities)),
 		"abilities", "JSON of at most %d bytes", MaxAbilities)
 	return f.err()

@@ -62,3 +62,17 @@ func (c *Client) pauseOrResume(ctx context.Context, g, i, v, verb string, region
 		out:    &out,
 	})
 }
+
+// PauseRegion pauses all replication into a region, including that of later versions. Transferred data is kept.
+func (c *Client) PauseRegion(ctx context.Context, region string) (v1.Steered, error) {
+	var out v1.Steered
+	err := c.do(ctx, call{method: post, path: escape("v1", "regions", region, "pause"), out: &out})
+	return out, err
+}
+
+// ResumeRegion ends the pause of a region. Versions that were paused on their own stay paused.
+func (c *Client) ResumeRegion(ctx context.Context, region string) (v1.Steered, error) {
+	var out v1.Steered
+	err := c.do(ctx, call{method: post, path: escape("v1", "regions", region, "resume"), out: &out})
+	return out, err
+}

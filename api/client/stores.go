@@ -50,6 +50,23 @@ func (c *Client) DrainRegion(ctx context.Context, name, to string) (v1.RegionDra
 	return out, err
 }
 
+// Spread returns the planned and the unfinished moves between a region's stores.
+func (c *Client) Spread(ctx context.Context, region string) (v1.Spread, error) {
+	return fetch[v1.Spread](ctx, c, escape("v1", "regions", region, "spread"), nil)
+}
+
+// StartSpread starts the moves that spread a region's replicas over its stores.
+func (c *Client) StartSpread(ctx context.Context, region string) (v1.Spread, error) {
+	var out v1.Spread
+	err := c.do(ctx, call{method: post, path: escape("v1", "regions", region, "spread"), out: &out})
+	return out, err
+}
+
+// CancelSpread drops the unfinished moves that StartSpread has started.
+func (c *Client) CancelSpread(ctx context.Context, region string) error {
+	return c.do(ctx, call{method: remove, path: escape("v1", "regions", region, "spread")})
+}
+
 // Collections returns the state of garbage collection in a region's store. An empty region or store selects all of them.
 func (c *Client) Collections(ctx context.Context, region, store string) (v1.Collections, error) {
 	q := url.Values{}

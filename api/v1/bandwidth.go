@@ -54,6 +54,8 @@ type Steered struct {
 type Pause struct {
 	Since time.Time `json:"since"`
 	By    string    `json:"by,omitempty"`
+
+	WholeRegion bool `json:"wholeRegion,omitempty"` // resuming a single version does not end it
 }
 
 // ReplicaSource is a source of a running replication.

@@ -66,12 +66,21 @@ type Revocation struct {
 	Time   time.Time `json:"time,omitzero"`
 }
 
-// Warning names the regions that a change leaves without a version for "latest" or for a channel.
+// Warning describes a consequence of a change. Without a code, "latest" or a channel no longer resolves in some regions.
 type Warning struct {
-	Alias   string   `json:"alias"` // latest, or the channel's name
+	Alias   string   `json:"alias"` // latest, or the channel's name; empty with a code
 	Regions []string `json:"regions"`
 	Message string   `json:"message"`
+	Code    string   `json:"code,omitempty"`
 }
+
+// The codes of a Warning. More may be added.
+const (
+	WarningSharedStore  = "SharedStore" // several replicas of a version are in one store
+	WarningNoSpace      = "NoSpace"
+	WarningRegionPaused = "RegionPaused"
+	WarningLocked       = "Locked"
+)
 
 // Fallback is the version that "latest" or a channel would return to in some regions, without its present one.
 type Fallback struct {

@@ -153,6 +153,8 @@ type Region struct {
 
 	Restricted bool `json:"restricted,omitempty"` // subscriptions need approval to store data here
 	Witness    bool `json:"witness,omitempty"`    // it has only witnesses, so it stores no images
+
+	Paused *Pause `json:"paused,omitempty"` // set while all replication into it is paused
 }
 
 // Store is one bucket or directory of a region.
@@ -167,6 +169,7 @@ type Store struct {
 	Reason    string    `json:"reason,omitempty"`
 	Total     int64     `json:"totalBytes,omitempty"` // 0 if unknown
 	Free      int64     `json:"freeBytes,omitempty"`
+	Reserve   int64     `json:"reserveBytes,omitempty"` // the part of freeBytes that image data must not use
 	Abilities any       `json:"abilities,omitempty"`
 	Checked   time.Time `json:"checked,omitzero"`
 }

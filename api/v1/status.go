@@ -98,6 +98,17 @@ type RegionStatus struct {
 	Zones    int       `json:"zones,omitempty"` // with a standard store; only with ?reads=true
 
 	Unavailable bool `json:"unavailable,omitempty"` // all its replicas are complete, but some are unavailable
+
+	Serving *Serving `json:"serving,omitempty"` // only with ?reads=true
+}
+
+// Serving describes what a region has for serving the readers of a version.
+type Serving struct {
+	Stores int `json:"stores"` // in service, of the classes that the version uses
+	Nodes  int `json:"nodes"`  // that serve those stores
+	// CacheBytes is the smallest read cache of the nodes that responded, in memory or on disk. It is absent if none did.
+	CacheBytes  *int64 `json:"cacheBytes,omitempty"`
+	DirectReads bool   `json:"directReads,omitempty"` // clients may read from the stores without a node
 }
 
 // Replica is one copy of one disk of a version in one repository.

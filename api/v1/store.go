@@ -74,3 +74,23 @@ type DrainedAlias struct {
 	// Kept is true if the version was excluded from latest. Otherwise the alias moves to it when it arrives.
 	Kept bool `json:"kept"`
 }
+
+// Spread says how far a region is from having its replicas spread over its stores.
+type Spread struct {
+	Planned []StoreMoves `json:"planned"` // what a request to spread would start now
+	Moving  []StoreMoves `json:"moving"`  // started and unfinished, including the moves of drains
+	// Kept counts the moved or removed replicas whose data stays until a remaining replica has been read back.
+	Kept int `json:"keptReplicas"`
+	// NoSpace counts the replicas that share a store or zone only because a better store has no space for them.
+	NoSpace int    `json:"noSpace,omitempty"`
+	Blocked int    `json:"blocked,omitempty"` // unfinished moves and read-backs that have failed or are paused
+	Error   string `json:"error,omitempty"`   // the reason of one of those
+}
+
+// StoreMoves sums up the replicas that move from one store to another.
+type StoreMoves struct {
+	From     string `json:"from"`
+	To       string `json:"to"`
+	Replicas int    `json:"replicas"`
+	Bytes    int64  `json:"bytes"` // an upper bound, which ignores deduplication
+}

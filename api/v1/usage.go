@@ -99,4 +99,9 @@ type RegionEstimate struct {
 	// Seconds is the transfer time under the bandwidth limits. It is absent if none applies.
 	Seconds *float64 `json:"seconds,omitempty"`
 	Bases   []string `json:"bases,omitempty"` // the newest versions of the definition that the region has
+
+	SpaceNeeded int64 `json:"spaceNeeded,omitempty"` // bytes that the missing replicas take in the region's stores
+	// SpaceFree is what those stores can still take, by their last reports. It is absent if one cannot tell.
+	SpaceFree *int64 `json:"spaceFree,omitempty"`
+	NoSpace   bool   `json:"noSpace,omitempty"` // the missing replicas do not fit
 }

@@ -14,6 +14,8 @@ const (
 	KindRegionAccessPut Kind = 314
 	KindRegionDrain     Kind = 501
 	KindRegionReadBack  Kind = 733
+	KindRegionPause     Kind = 820
+	KindRegionSpread    Kind = 821
 )
 
 var regionDefs = []Def{
@@ -25,6 +27,8 @@ var regionDefs = []Def{
 	declare[RegionAccessPut, gallery.RegionAccess]("regionAccess.put", feature.RestrictedRegions, byUser),
 	declare[RegionDrain, RegionDrained]("region.drain", feature.RegionDrain, byUser),
 	declare[RegionReadBack, noValue]("region.readBack", feature.RegionReadBacks, byUser),
+	declare[RegionPause, Steered]("region.pause", feature.RegionPauses, byUser),
+	declare[RegionSpread, noValue]("region.spread", feature.Spreading, byUser),
 }
 
 // RegionPut adds a region or changes its display name. Its result is the *gallery.Region.
@@ -168,4 +172,58 @@ func (c *RegionAccessPut) Action(Resolver) Action {
 		return target.action("deny")
 	}
 	return target.action("request")
+}
+
+// RegionPause pauses or resumes all replication into a region. The pauses of single versions are independent of it.
+// Its result is *Steered.
+type RegionPause struct {
+	Region gallery.RegionName `cbor:"1,keyasint"`
+	Resume bool               `cbor:"2,keyasint,omitempty"`
+}
+
+func (*RegionPause) Kind() Kind { return KindRegionPause }
+
+func (c *RegionPause) Check() error { return checkRegion("region", c.Region) }
+
+func (c *RegionPause) Action(Resolver) Action {
+	if c.Resume {
+		return clusterTarget("regions", c.Region).action("resume")
+	}
+	return clusterTarget("regions", c.Region).action("pause")
+}
+
+// RegionSpread starts to move complete replicas to other stores of their region, as a drain does. It skips a move that
+// is no longer possible. With Cancel, it removes the unfinished moves of earlier commands instead.
+type RegionSpread struct {
+	Region gallery.RegionName `cbor:"1,keyasint"`
+	Moves  []ReplicaMove      `cbor:"2,keyasint,omitempty"` // at most MaxListed
+	Cancel bool               `cbor:"3,keyasint,omitempty"`
+}
+
+// ReplicaMove names a replica and its new store.
+type ReplicaMove struct {
+	Disk gallery.DiskID  `cbor:"1,keyasint"`
+	Slot int             `cbor:"2,keyasint"`
+	To   gallery.StoreID `cbor:"3,keyasint"`
+}
+
+func (*RegionSpread) Kind() Kind { return KindRegionSpread }
+
+func (c *RegionSpread) Check() error {
+	if len(c.Moves) > MaxListed || c.Cancel && len(c.Moves) > 0 {
+		return invalid("moves", "at most %d, and none with cancel", MaxListed)
+	}
+	for _, m := range c.Moves {
+		if gallery.ClassOfSlot(m.Slot) == "" {
+			return invalid("moves.slot", "must be 1 to %d", gallery.MaxSlot)
+		}
+		if err := first(checkID("moves.disk", m.Disk), checkID("moves.to", m.To)); err != nil {
+			return err
+		}
+	}
+	return checkRegion("region", c.Region)
+}
+
+func (c *RegionSpread) Action(Resolver) Action {
+	return clusterTarget("regions", c.Region).action("spread")
 }

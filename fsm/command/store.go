@@ -63,7 +63,8 @@ func (c *StoreSetState) Check() error {
 	if len(c.Abilities) > gallery.MaxAbilities || len(c.Abilities) > 0 && !json.Valid(c.Abilities) {
 		return invalid("abilities", "JSON of at most %d bytes", gallery.MaxAbilities)
 	}
-	return first(checkID("id", c.ID), checkBytes("capacity.total", c.Capacity.Total), checkBytes("capacity.free", c.Capacity.Free))
+	return first(checkID("id", c.ID), checkBytes("capacity.total", c.Capacity.Total), checkBytes("capacity.free", c.Capacity.Free),
+		checkBytes("capacity.reserve", c.Capacity.Reserve))
 }
 
 func (c *StoreRemove) Check() error { return checkID("id", c.ID) }

@@ -130,7 +130,8 @@ func (c *chaos) checkReplica(before, after *state.View, r *gallery.Replica) {
 	c.must((r.State == gallery.ReplicaReplicating) == (r.Claim != nil), "%s is %s, claim %v", r.Key, r.State, r.Claim)
 	if r.Key.IsMove() {
 		from := after.Replica(r.Key.Final())
-		c.must(!r.Whole() && from != nil && from.Whole() && after.Store(from.Store).Draining, "move %s has no complete original on a draining store", r.Key)
+		c.must(!r.Whole() && from != nil && from.Whole(), "move %s has no complete original", r.Key)
+		c.must(after.Store(from.Store).Draining || r.Spreading && r.Store != from.Store, "move %s has no purpose", r.Key)
 	} else if r.Whole() && after.Store(r.Store).Draining {
 		c.must(after.Replica(r.Key.Move()) != nil, "%s stays on a draining store", r.Key)
 	}
@@ -142,7 +143,7 @@ func (c *chaos) checkReplica(before, after *state.View, r *gallery.Replica) {
 	if r.Claim == nil {
 		return
 	}
-	if was := before.Replica(r.Key); was != nil && was.Paused != nil && r.Paused != nil {
+	if was := before.Replica(r.Key); was != nil && state.PauseOf(before, was) != nil && state.PauseOf(after, r) != nil {
 		c.must(was.Claim != nil && was.Claim.Epoch == r.Claim.Epoch, "%s was claimed while it is paused", r.Key)
 	}
 	n := after.Node(r.Claim.Node)

@@ -159,7 +159,9 @@ func (c *chaos) choose() command.Command {
 		return &command.ExpireUploads{}
 	case n < 94:
 		if s, ok := pick(c, v.Stores("")); ok {
-			switch c.rnd.IntN(4) {
+			switch c.rnd.IntN(6) {
+			case 4, 5:
+				return c.chooseSpread(v, s)
 			case 0:
 				return &command.StoreDrain{ID: s.ID, Cancel: s.Draining}
 			case 1:
@@ -279,7 +281,9 @@ func (c *chaos) chooseBandwidth(v *state.View) command.Command {
 	if k.To == "" { // one region was picked twice
 		far = gallery.PairOf(modelRegions[0], modelRegions[1])
 	}
-	switch c.rnd.IntN(7) {
+	switch c.rnd.IntN(8) {
+	case 7:
+		return &command.RegionPause{Region: k.From, Resume: c.rnd.IntN(4) > 0}
 	case 5:
 		return &command.DistancePut{Distance: gallery.Distance{Pair: far, Distance: 1 + c.rnd.Uint32N(9)}}
 	case 6:

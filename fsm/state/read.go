@@ -171,7 +171,9 @@ func (v *View) VersionStatus(version *gallery.ImageVersion) []gallery.RegionStat
 	var rows []gallery.Replica
 	for _, d := range version.Disks {
 		for _, r := range v.ReplicasOfDisk(d.Disk) {
-			rows = append(rows, *r)
+			row := *r
+			row.Paused = PauseOf(v, r)
+			rows = append(rows, row)
 		}
 	}
 	return version.Status(rows)

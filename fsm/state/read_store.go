@@ -61,6 +61,7 @@ func (v *View) ObservedStatus(version *gallery.ImageVersion) []gallery.RegionSta
 		for _, r := range v.ReplicasOfDisk(d.Disk) {
 			row := *r
 			row.LastError = failuretext.RecordedCause(r.LastError)
+			row.Paused = PauseOf(v, r)
 			if reason, message := v.ReplicaFault(r); reason != "" {
 				row.State = gallery.ReplicaFailed
 				row.Reason = reason

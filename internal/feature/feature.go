@@ -144,4 +144,8 @@ const (
 	FullTakeover = 17 // a takeover soft-deletes a deleted version, and restores the fallbacks of a channel
 
 	HistoryMarks = 17 // the state identifies its history, and the heads of catalogs prove from which one they were written
+
+	RegionPauses   = 17 // replication into a whole region can be paused
+	Spreading      = 17 // replicas move between stores without a drain, and new versions follow their image's store
+	SpacePlacement = 17 // stores report their reserve, and a replica that does not fit goes to a store that has room
 )

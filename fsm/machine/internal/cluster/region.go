@@ -23,6 +23,7 @@ func regionPut(e *apply.Entry, c *command.RegionPut) (*gallery.Region, error) {
 		row.Created = old.Created
 		row.Restricted = old.Restricted
 		row.Leaving = old.Leaving
+		row.Paused = old.Paused
 	}
 	state.Put(e.Tx, &row)
 	return &row, nil

@@ -87,6 +87,36 @@ func transferResume(e *apply.Entry, c *command.TransferResume) (*command.Steered
 	return out, nil
 }
 
+func regionPause(e *apply.Entry, c *command.RegionPause) (*command.Steered, error) {
+	old := e.Region(c.Region)
+	if old == nil {
+		return nil, apply.NotFound("region", c.Region)
+	}
+	out := &command.Steered{}
+	if c.Resume == (old.Paused == nil) {
+		return out, nil
+	}
+	region := *old
+	region.Paused = nil
+	if !c.Resume {
+		region.Paused = &gallery.Pause{Since: e.Now(), By: e.Principal}
+	}
+	state.Put(e.Tx, &region)
+
+	for _, r := range e.ReplicasOfRegion(c.Region) {
+		if r.Whole() || r.Paused != nil {
+			continue
+		}
+		out.Replicas++
+		if c.Resume && !r.NextRetry.IsZero() {
+			row := *r
+			row.NextRetry = time.Time{}
+			state.Put(e.Tx, &row)
+		}
+	}
+	return out, nil
+}
+
 // replicasToPause returns the replicas of a version's disks in the given target regions, or in all regions if none is
 // given.
 func replicasToPause(view *state.View, ref gallery.VersionRef, regions []gallery.RegionName) ([]*gallery.Replica, error) {

@@ -19,20 +19,26 @@ func PlaceReplicas(tx *state.Tx, disk gallery.DiskID) {
 	for _, r := range tx.ReplicasOfDisk(disk) {
 		switch {
 		case r.Key.IsMove() && !mustMove(tx.View, tx.Replica(r.Key.Final())):
-			removeReplica(tx, r)
+			if !spreads(tx.View, r) {
+				removeReplica(tx, r)
+			}
 		case !r.Whole():
 			assignStore(tx, r)
 		case mustMove(tx.View, r) && tx.Replica(r.Key.Move()) == nil:
-			move := &gallery.Replica{
-				Key:      r.Key.Move(),
-				Domain:   r.Domain,
-				State:    gallery.ReplicaUnknown,
-				Wanted:   tx.Now(),
-				Priority: gallery.PriorityLow,
-			}
+			move := newMove(tx, r)
 			state.Put(tx, move)
 			assignStore(tx, move)
 		}
+	}
+}
+
+func newMove(tx *state.Tx, r *gallery.Replica) *gallery.Replica {
+	return &gallery.Replica{
+		Key:      r.Key.Move(),
+		Domain:   r.Domain,
+		State:    gallery.ReplicaUnknown,
+		Wanted:   tx.Now(),
+		Priority: gallery.PriorityLow,
 	}
 }
 
@@ -57,7 +63,8 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	}
 	current := tx.Store(r.Store)
 	usable := current != nil && current.AcceptsReplicas()
-	if usable && current.State == gallery.StoreOK {
+	writable := usable && current.State == gallery.StoreOK
+	if writable && !outOfSpace(tx.View, r) {
 		return
 	}
 	healthy := func(r *gallery.Replica) bool { return ReplicaHealthy(tx.View, r) }
@@ -70,6 +77,9 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 		awaitStore(tx, r)
 	}
 	if best == nil || usable && best.State != gallery.StoreOK {
+		return
+	}
+	if writable && !hasSpace(tx.View, best, r.Key.Disk) {
 		return
 	}
 
@@ -93,6 +103,22 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	state.Put(tx, &row)
 }
 
+// hasSpace reports whether a store's last report leaves space for all of a disk.
+func hasSpace(view *state.View, s *gallery.Store, id gallery.DiskID) bool {
+	disk := view.Disk(id)
+	return disk == nil || !apply.Knows(view, feature.SpacePlacement) || s.Capacity.Fits(disk.Stored)
+}
+
+// outOfSpace reports whether a replica has failed for lack of space, and its store's report agrees. Without that
+// agreement, it could alternate between two stores with outdated reports.
+func outOfSpace(view *state.View, r *gallery.Replica) bool {
+	if r == nil || r.Reason != gallery.ReasonStoreFull {
+		return false
+	}
+	s := view.Store(r.Store)
+	return s != nil && !hasSpace(view, s, r.Key.Disk)
+}
+
 // awaitStore records why a replica has no store. If a suitable store only lacks a node, as in a partitioned region,
 // the replica has not failed and operations keep waiting for it.
 func awaitStore(tx *state.Tx, r *gallery.Replica) {
@@ -114,8 +140,8 @@ func awaitStore(tx *state.Tx, r *gallery.Replica) {
 }
 
 // bestStore picks one of the eligible stores, or returns nil. It prefers the zone with the fewest replicas of the disk,
-// then the store with the fewest, then a healthy store. Health comes last so that a short outage does not put two
-// replicas on one store.
+// then the store with the fewest, then a healthy store. Health comes after those so that a short outage does not put two
+// replicas on one store. Among equals, it prefers the store that has the image's other versions, then one with space.
 func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
 	slot := k.Final().Slot
 	class := gallery.ClassStandard
@@ -145,14 +171,23 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 		return nil
 	}
 
-	unhealthy := func(s *gallery.Store) int {
-		if s.State == gallery.StoreOK {
+	var related gallery.StoreID
+	if len(candidates) > 1 && apply.Knows(view, feature.Spreading) && !outOfSpace(view, view.Replica(k)) {
+		related = state.RelatedStore(view, k.Final())
+	}
+	rank := func(s *gallery.Store) int {
+		switch {
+		case s.State != gallery.StoreOK:
+			return 3
+		case s.ID == related:
 			return 0
+		case hasSpace(view, s, k.Disk):
+			return 1
 		}
-		return 1
+		return 2
 	}
 	return slices.MinFunc(candidates, func(a, b *gallery.Store) int {
-		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID], unhealthy(a)-unhealthy(b),
+		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID], rank(a)-rank(b),
 			cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Name, b.Name))
 	})
 }
@@ -180,6 +215,7 @@ func finishMove(tx *state.Tx, move, completed *gallery.Replica) {
 	state.Delete(tx, move)
 	removeReplica(tx, old)
 	completed.Key = old.Key
+	completed.Spreading = false
 	completed.State = old.State
 	completed.Wanted = old.Wanted
 	completed.Priority = old.Priority

@@ -21,11 +21,11 @@ func replicaClaim(e *apply.Entry, c *command.ReplicaClaim) (*command.ReplicaGran
 	}
 
 	name := c.Replica.String()
-	switch {
+	switch pause := state.PauseOf(e.View, r); {
 	case r.Whole():
 		return nil, apply.Fail(gallery.ErrConflict, name, "it is %s", r.State)
-	case r.Paused != nil:
-		return nil, apply.Fail(gallery.ErrConflict, name, "it is paused since %s", r.Paused.Since.Format("2006-01-02T15:04:05Z"))
+	case pause != nil:
+		return nil, apply.Fail(gallery.ErrConflict, name, "it is paused since %s", pause.Since.Format("2006-01-02T15:04:05Z"))
 	case r.Store == "":
 		return nil, apply.Fail(gallery.ErrUnavailable, name, "the region has no store for it")
 	case r.Claim != nil && r.Claim.Node != c.Node:

@@ -10,6 +10,7 @@ var Handlers = []apply.Handler{
 	apply.Handle(limitRemove),
 	apply.Handle(transferPause),
 	apply.Handle(transferResume),
+	apply.Handle(regionPause),
 	apply.Handle(distancePut),
 	apply.Handle(distanceRemove),
 
@@ -45,5 +46,6 @@ var Handlers = []apply.Handler{
 	apply.Handle(storeSetState),
 	apply.Handle(storeRemove),
 	apply.Handle(storeDrain),
+	apply.Handle(regionSpread),
 	apply.Handle(storesServed),
 }

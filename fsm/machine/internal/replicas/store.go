@@ -63,10 +63,16 @@ func storeSetState(e *apply.Entry, c *command.StoreSetState) (*apply.None, error
 		row.Abilities = c.Abilities
 	}
 	state.Put(e.Tx, &row)
-	if row.State != old.State {
+	if row.State != old.State || row.Capacity != old.Capacity && awaitsSpace(e.View, row.Region) {
 		placeRegion(e.Tx, row.Region)
 	}
 	return nil, nil
+}
+
+// awaitsSpace reports whether a region has a replica that could leave a store without space for another one.
+func awaitsSpace(view *state.View, region gallery.RegionName) bool {
+	return len(view.Stores(region)) > 1 &&
+		slices.ContainsFunc(view.ReplicasOfRegion(region), func(r *gallery.Replica) bool { return outOfSpace(view, r) })
 }
 
 func storeRemove(e *apply.Entry, c *command.StoreRemove) (*command.RegionRemoved, error) {

@@ -1,0 +1,110 @@
+package machine_test
+
+import (
+	"testing"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// chooseSpread tries to move any replicas of a store's region to it.
+func (c *chaos) chooseSpread(v *state.View, to *gallery.Store) command.Command {
+	spread := &command.RegionSpread{Region: to.Region, Cancel: c.rnd.IntN(5) == 0}
+	for range 5 {
+		if r, ok := pick(c, v.ReplicasOfRegion(to.Region)); ok && !spread.Cancel {
+			spread.Moves = append(spread.Moves, command.ReplicaMove{Disk: r.Key.Disk, Slot: r.Key.Final().Slot, To: to.ID})
+		}
+	}
+	return spread
+}
+
+func moveTo(k gallery.ReplicaKey, n int) *command.RegionSpread {
+	return &command.RegionSpread{Region: k.Region, Moves: []command.ReplicaMove{{Disk: k.Disk, Slot: k.Slot, To: store(n)}}}
+}
+
+func TestRegionPauseCoversLaterVersionsAndKeepsTheirOwnPauses(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	r.refuse(gallery.ErrNotFound, &command.RegionPause{Region: "c"})
+	r.do(&command.RegionPause{Region: "b"})
+	r.do(&command.RegionPut{Region: gallery.Region{Name: "b"}})
+	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a", "b")})
+	claim := &command.ReplicaClaim{Replica: key(disk(1), "b", 1), Node: node(2), Lease: lease}
+	r.do(&command.TransferResume{Version: versionRef(1)})
+	r.refuse(gallery.ErrConflict, claim)
+
+	r.do(&command.TransferPause{Version: versionRef(1)})
+	r.do(&command.RegionPause{Region: "b", Resume: true})
+	r.refuse(gallery.ErrConflict, claim)
+	r.do(&command.TransferResume{Version: versionRef(1)})
+	r.do(claim)
+}
+
+func TestSpreadMovesLikeADrain(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	k := key(r.publish(1, 1), "a", 1)
+	r.do(&command.VersionPut{Version: version(1, k.Disk, "a", "a")})
+	r.addStore(7, "1")
+	for _, impossible := range []int{1, 2, 9} { // its own store, another region's, none
+		r.do(moveTo(k, impossible))
+		r.wantState(k.Move(), "")
+	}
+	for _, end := range []command.Command{&command.RegionSpread{Region: "a", Cancel: true}, &command.StoreDrain{ID: store(7)}} {
+		r.do(moveTo(k, 7))
+		r.wantPlaced(k.Move(), store(7), gallery.ReplicaUnknown)
+		r.do(end)
+		r.wantState(k.Move(), "")
+	}
+	r.do(&command.StoreDrain{ID: store(7), Cancel: true})
+
+	r.do(moveTo(k, 7))
+	r.do(&command.StoreSetState{ID: store(7), State: gallery.StoreUnavailable})
+	r.do(&command.StoreSetState{ID: store(7), State: gallery.StoreOK})
+	r.wantPlaced(k, store(1), gallery.ReplicaCompleted)
+	r.replicate(1, k.Move(), 1)
+	r.do(&command.RegionSpread{Region: "a", Cancel: true})
+	r.wantPlaced(k, store(7), gallery.ReplicaCompleted)
+	if len(state.Custody(r.m.View()).KeptInStore(store(1))) != 1 {
+		t.Error("the old data is not kept for a read-back")
+	}
+
+	r.do(&command.VersionPut{Version: version(2, r.publish(2, 2), "b", "a", "b")})
+	r.wantPlaced(key(disk(2), "a", 1), store(7), gallery.ReplicaUnknown)
+}
+
+func TestSpreadKeepsZonesDistinct(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
+	r.addStore(2, "2")
+	r.addStore(3, "3")
+	v := version(1, r.publish(1, 1), "a", "a")
+	v.Publishing.TargetRegions[0].StorageClass = gallery.StandardZRS
+	r.do(&command.VersionPut{Version: v})
+	k := key(disk(1), "a", 203)
+	r.replicate(1, k, 1)
+	r.addStore(4, "2")
+	r.do(moveTo(k, 4))
+	r.wantState(k.Move(), "")
+}
+
+func TestReplicaThatDoesNotFitGoesToAStoreWithSpace(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	k := key(r.publish(1, 2), "a", 1)
+	r.do(&command.VersionPut{Version: version(1, k.Disk, "b", "a", "b")})
+	r.addStore(7, "1")
+	size := r.m.View().Disk(k.Disk).Stored
+	report := func(n int, usable int64) {
+		capacity := gallery.Capacity{Total: 1 << 40, Free: usable + 100, Reserve: 100}
+		r.do(&command.StoreSetState{ID: store(n), State: gallery.StoreOK, Capacity: capacity})
+	}
+	report(1, size-1)
+	r.wantPlaced(k, store(1), gallery.ReplicaUnknown) // deduplication may make it fit
+	report(7, size-1)
+	r.do(&command.ReplicaFail{Replica: k, Final: true, Reason: gallery.ReasonStoreFull})
+	r.wantPlaced(k, store(1), gallery.ReplicaFailed)
+	report(7, size)
+	r.wantPlaced(k, store(7), gallery.ReplicaUnknown)
+}
