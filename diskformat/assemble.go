@@ -32,6 +32,7 @@ func PaddedRaw(src Source, o Options) (Disk, error) {
 type assembled struct {
 	size   int64
 	pieces []Piece
+	holes  holeCache
 }
 
 func (a *assembled) Size() int64 { return a.size }
@@ -63,6 +64,10 @@ func (a *assembled) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (a *assembled) nextData(off int64) (start, end int64, err error) {
+	return a.holes.nextData(off, a.searchPieces)
+}
+
+func (a *assembled) searchPieces(off int64) (start, end int64, err error) {
 	for _, piece := range a.from(off) {
 		limit := piece.Offset + piece.Length
 		start, end = piece.Offset+max(off-piece.At, 0), limit

@@ -13,6 +13,7 @@ import (
 type file struct {
 	f    *os.File
 	size int64
+	data dataCache
 }
 
 // OpenSource opens a regular file or block device as a Source, without interpreting its content.
@@ -77,6 +78,10 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) { return f.f.ReadAt(p, o
 
 // Size is the file's length when it was opened.
 func (f *file) Size() int64 { return f.size }
+
+func (f *file) nextData(off int64) (start, end int64, err error) {
+	return f.data.nextData(off, f.seekData)
+}
 
 // Close closes the file.
 func (f *file) Close() error { return f.f.Close() }

@@ -6,16 +6,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nextData asks the file system for the first range of data at or after off. SEEK_DATA moves the file offset, which
+// seekData asks the file system for the first range of data at or after off. SEEK_DATA moves the file offset, which
 // nothing else uses.
-func (f *file) nextData(off int64) (start, end int64, err error) {
+func (f *file) seekData(off int64) (start, end int64, err error) {
 	conn, err := f.f.SyscallConn()
 	if err != nil {
 		return 0, 0, err
 	}
 	var seekErr error
 	err = conn.Control(func(fd uintptr) {
-		if start, seekErr = unix.Seek(int(fd), off, unix.SEEK_DATA); seekErr == nil {
+		if start, seekErr = unix.Seek(int(fd), off, unix.SEEK_DATA); seekErr != nil {
+			return
+		}
+		var ok bool
+		if end, ok = f.data.lookup(start); !ok {
 			end, seekErr = unix.Seek(int(fd), start, unix.SEEK_HOLE)
 		}
 	})

@@ -48,3 +48,21 @@ func TestRawHoles(t *testing.T) {
 		t.Errorf("%d bytes of data of 128 KiB that were written", data)
 	}
 }
+
+// A second SEEK_HOLE would find the new end of the file.
+func TestTheEndOfLongDataIsSearchedOnce(t *testing.T) {
+	path := write(t, bytes.Repeat([]byte{1}, minCachedData))
+	d, err := OpenBlob(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	for _, off := range []int64{0, 1 << 20} {
+		if start, end, err := d.NextData(off); start != off || end != minCachedData || err != nil {
+			t.Errorf("at %d: data from %d to %d, %v", off, start, end, err)
+		}
+		if err := os.Truncate(path, minCachedData/2); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

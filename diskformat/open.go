@@ -18,11 +18,16 @@ type Options struct {
 	MaxSize int64
 	// Zstd decompresses zstd clusters in qcow2 images. If it is nil, such images are rejected.
 	Zstd Decompressor
+	// Deflate decompresses the other compressed clusters of qcow2 images, and the grains of VMDKs. Optional.
+	Deflate Deflate
 }
 
 func (o Options) withDefaults() Options {
 	if o.MaxSize == 0 {
 		o.MaxSize = DefaultMaxSize
+	}
+	if o.Deflate == nil {
+		o.Deflate = standardDeflate{}
 	}
 	return o
 }

@@ -11,7 +11,9 @@ import (
 // packBatch is the number of guest bytes that a worker compresses at a time.
 const packBatch = 16 * writeCluster
 
-// compressFunc returns what to store for a cluster, and whether that is compressed.
+var zeroCluster [writeCluster]byte
+
+// compressFunc returns what to store for a cluster, and whether that is compressed. It must not retain plain.
 type compressFunc func(plain []byte) (stored []byte, compressed bool)
 
 // storeFunc writes the result of a compressFunc for the guest cluster with that index.
@@ -30,8 +32,9 @@ func packClusters(ctx context.Context, disk Disk, workers int, compress compress
 	})
 	for range workers {
 		g.Go(func() error {
+			buffer := make([]byte, packBatch)
 			for b := range work {
-				b.err = b.pack(disk, compress)
+				b.err = b.pack(disk, buffer, compress)
 				close(b.done)
 			}
 			return nil
@@ -74,17 +77,18 @@ func readBatches(ctx context.Context, disk Disk, work, ordered chan<- *packedBat
 	return nil
 }
 
-// pack reads the batch and compresses its clusters.
-func (b *packedBatch) pack(disk Disk, compress compressFunc) error {
-	plain := make([]byte, roundUp(b.n, writeCluster))
-	if _, err := disk.ReadAt(plain[:b.n], b.at); err != nil && err != io.EOF {
+// pack reads the batch into buffer and compresses its clusters.
+func (b *packedBatch) pack(disk Disk, buffer []byte, compress compressFunc) error {
+	plain := buffer[:roundUp(b.n, writeCluster)]
+	n, err := disk.ReadAt(plain[:b.n], b.at)
+	if err != nil && err != io.EOF {
 		return err
 	}
-	zero := make([]byte, writeCluster)
+	clear(plain[n:])
 	for len(plain) > 0 {
 		var cluster []byte
 		packed := false
-		if plain := plain[:writeCluster]; !bytes.Equal(plain, zero) {
+		if plain := plain[:writeCluster]; !bytes.Equal(plain, zeroCluster[:]) {
 			cluster, packed = compress(plain)
 		}
 		b.clusters = append(b.clusters, cluster)

@@ -16,8 +16,10 @@ const (
 // qcow2 is a disk in a qcow2 image. Tables are read when they are needed, a page at a time.
 type qcow2 struct {
 	*qcow2Header
-	src  Source
-	zstd Decompressor
+	src     Source
+	zstd    Decompressor
+	deflate Deflate
+	holes   holeCache
 
 	tables   *pages                   // a page is at most a cluster, so every table starts on a page boundary
 	clusters *cache[[2]int64, []byte] // decompressed clusters, by compressed offset and length
@@ -35,6 +37,7 @@ func openQCOW2(src Source, o Options) (Disk, error) {
 		qcow2Header: h,
 		src:         src,
 		zstd:        o.Zstd,
+		deflate:     o.Deflate,
 		tables:      newPages(src, min(h.clusterSize(), tablePage)),
 		clusters:    newCache[[2]int64, []byte](min(max(clusterCache>>h.clusterBits, minClusters), maxClusters)),
 	}
@@ -54,7 +57,7 @@ func (q *qcow2) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (q *qcow2) NextData(off int64) (start, end int64, err error) {
-	return nextRun(&qcow2Cursor{q: q}, q.src, off, q.size)
+	return q.holes.nextRun(&qcow2Cursor{q: q}, q.src, off, q.size)
 }
 
 // qcow2Cursor is the mapper for one call. It caches the last used L1 and L2 pages.

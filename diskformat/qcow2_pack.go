@@ -1,6 +1,7 @@
 package diskformat
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -29,7 +30,7 @@ func PackQCOW2(ctx context.Context, w io.WriterAt, disk Disk, c Compressor, work
 		if b, ok := c.Compress(nil, plain); ok && len(b) < writeCluster {
 			return b, true
 		}
-		return plain, false
+		return bytes.Clone(plain), false
 	}
 	if err := packClusters(ctx, disk, workers, compress, p.add); err != nil {
 		return 0, fmt.Errorf("write qcow2: %w", err)

@@ -51,7 +51,7 @@ func (q *qcow2) unpackCluster(dst []byte, host, stored int64) error {
 func (q *qcow2) unpackDeflate(dst, in []byte) error {
 	r, _ := q.inflate.Get().(io.ReadCloser)
 	if r == nil {
-		r = flate.NewReader(nil)
+		r = q.deflate.NewReader(bytes.NewReader(in))
 	}
 	defer q.inflate.Put(r)
 	if err := r.(flate.Resetter).Reset(bytes.NewReader(in), nil); err != nil {

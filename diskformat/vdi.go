@@ -27,6 +27,7 @@ const (
 // vdi is a fixed or dynamic VirtualBox disk. Its block map is read on demand, a page at a time.
 type vdi struct {
 	src             Source
+	holes           holeCache
 	size, blockSize int64
 	mapAt, dataAt   int64
 	table           *pages
@@ -113,7 +114,7 @@ func (d *vdi) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (d *vdi) NextData(off int64) (start, end int64, err error) {
-	return nextRun(&vdiCursor{d: d}, d.src, off, d.size)
+	return d.holes.nextRun(&vdiCursor{d: d}, d.src, off, d.size)
 }
 
 // vdiCursor is the mapper of one call.

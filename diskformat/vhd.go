@@ -38,6 +38,7 @@ func openVHD(src Source, o Options) (Disk, error) {
 type vhd struct {
 	vhdHeader
 	src     Source
+	holes   holeCache
 	size    int64
 	table   []uint32 // sector of the file by block, or vhdUnused
 	bitmaps *cache[int64, []byte]
@@ -150,7 +151,7 @@ func (d *vhd) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (d *vhd) NextData(off int64) (start, end int64, err error) {
-	return nextRun(d, d.src, off, d.size)
+	return d.holes.nextRun(d, d.src, off, d.size)
 }
 
 // run implements mapper. A sector whose bitmap bit is 0 reads as zeros, regardless of the stored bytes.

@@ -7,6 +7,7 @@ import "fmt"
 type vhdx struct {
 	vhdxParameters
 	src   Source
+	holes holeCache
 	bat   vhdxRegion
 	table *pages
 }
@@ -93,7 +94,7 @@ func (d *vhdx) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (d *vhdx) NextData(off int64) (start, end int64, err error) {
-	return nextRun(&vhdxCursor{d: d}, d.src, off, d.size)
+	return d.holes.nextRun(&vhdxCursor{d: d}, d.src, off, d.size)
 }
 
 // vhdxCursor is the mapper of one call.

@@ -14,6 +14,8 @@ const vmdkGrains = 8 << 20
 type vmdk struct {
 	*vmdkHeader
 	src       Source
+	deflate   Deflate
+	holes     holeCache
 	directory []uint32 // sector of the file by grain table, 0 for none
 	tables    *pages
 	grains    *cache[int64, []byte] // decompressed grains by number
@@ -30,14 +32,15 @@ func openVMDK(src Source, o Options) (Disk, error) {
 	if err := h.readDescriptor(src); err != nil {
 		return nil, err
 	}
-	return newVMDK(src, h)
+	return newVMDK(src, h, o.Deflate)
 }
 
 // newVMDK reads and checks the tables of a sparse extent.
-func newVMDK(src Source, h *vmdkHeader) (_ Disk, err error) {
+func newVMDK(src Source, h *vmdkHeader, deflate Deflate) (_ Disk, err error) {
 	d := &vmdk{
 		vmdkHeader: h,
 		src:        src,
+		deflate:    deflate,
 		tables:     newPages(src, tablePage),
 		grains:     newCache[int64, []byte](int(max(vmdkGrains/h.grainSize, 2))),
 	}
@@ -56,7 +59,7 @@ func (d *vmdk) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (d *vmdk) NextData(off int64) (start, end int64, err error) {
-	return nextRun(&vmdkCursor{d: d}, d.src, off, d.size)
+	return d.holes.nextRun(&vmdkCursor{d: d}, d.src, off, d.size)
 }
 
 // vmdkCursor is the mapper of one call.

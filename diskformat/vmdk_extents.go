@@ -155,10 +155,11 @@ func (d *VMDKDescriptor) Open(open func(name string) (Source, error), o Options)
 // sparseExtent is the guest bytes of one sparse extent file. The extents of a disk share a cache of
 // parsed tables, so memory use does not grow with their number.
 type sparseExtent struct {
-	src    Source
-	header *vmdkHeader
-	parsed *cache[*sparseExtent, Disk]
-	first  extent // the first run of data; lets a search skip empty extents without parsing them again
+	src     Source
+	header  *vmdkHeader
+	deflate Deflate
+	parsed  *cache[*sparseExtent, Disk]
+	first   extent // the first run of data; lets a search skip empty extents without parsing them again
 }
 
 func newSparseExtent(src Source, parsed *cache[*sparseExtent, Disk], o Options) (Source, error) {
@@ -179,7 +180,7 @@ func newSparseExtent(src Source, parsed *cache[*sparseExtent, Disk], o Options) 
 			return nil, err
 		}
 	}
-	e := &sparseExtent{src: src, header: header, parsed: parsed}
+	e := &sparseExtent{src: src, header: header, deflate: o.Deflate, parsed: parsed}
 	d, err := e.disk()
 	if err != nil {
 		return nil, err
@@ -189,7 +190,7 @@ func newSparseExtent(src Source, parsed *cache[*sparseExtent, Disk], o Options) 
 }
 
 func (e *sparseExtent) disk() (Disk, error) {
-	return e.parsed.get(e, func() (Disk, error) { return newVMDK(e.src, e.header) })
+	return e.parsed.get(e, func() (Disk, error) { return newVMDK(e.src, e.header, e.deflate) })
 }
 
 func (e *sparseExtent) Size() int64 { return e.header.size }

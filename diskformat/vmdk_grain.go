@@ -54,7 +54,7 @@ func (d *vmdk) inflateFrom(dst, in []byte) error {
 	r, _ := d.inflate.Get().(io.ReadCloser)
 	var err error
 	if r == nil {
-		r, err = zlib.NewReader(bytes.NewReader(in))
+		r, err = d.deflate.NewZlibReader(bytes.NewReader(in))
 	} else {
 		err = r.(zlib.Resetter).Reset(bytes.NewReader(in), nil)
 	}

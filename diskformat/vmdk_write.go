@@ -3,7 +3,6 @@ package diskformat
 import (
 	"bufio"
 	"bytes"
-	"compress/zlib"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -48,15 +47,20 @@ ddb.geometry.sectors = "63"
 // PackVMDK writes a disk as a stream-optimized VMDK, the form that OVAs contain. Grains of zeros are
 // left out. Each worker uses about 5 MiB. The format limits the compressed file to 2 TiB.
 func PackVMDK(ctx context.Context, w io.Writer, disk Disk, workers int) error {
+	return PackVMDKWith(ctx, w, disk, standardDeflate{}, workers)
+}
+
+// PackVMDKWith is PackVMDK with another compressor. The output does not depend on the number of workers.
+func PackVMDKWith(ctx context.Context, w io.Writer, disk Disk, deflate Deflate, workers int) error {
 	if err := checkSize("vmdk: size", disk.Size(), Options{MaxSize: DefaultMaxSize}); err != nil {
 		return err
 	}
-	compressors := sync.Pool{New: func() any { return zlib.NewWriter(nil) }}
+	compressors := sync.Pool{New: func() any { return deflate.NewZlibWriter() }}
 	compress := func(grain []byte) ([]byte, bool) {
-		z := compressors.Get().(*zlib.Writer)
+		z := compressors.Get().(resettableWriter)
 		defer compressors.Put(z)
-		var out bytes.Buffer
-		z.Reset(&out)
+		out := bytes.NewBuffer(make([]byte, 0, len(grain)/2))
+		z.Reset(out)
 		_, _ = z.Write(grain) // writes to a bytes.Buffer cannot fail
 		_ = z.Close()
 		return out.Bytes(), true
