@@ -109,6 +109,20 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// Parts decompresses the whole file instead of Read. It calls use for each part of the output, with its offset, and use must
+// read the part to its end. The parts of an xz file are its blocks: see xz.Reader.Blocks. Other files have one part.
+func (r *Reader) Parts(workers int, memory xz.Memory, use func(at int64, plain io.Reader) error) error {
+	blocks, ok := r.r.(*xz.Reader)
+	if !ok {
+		return use(0, r)
+	}
+	err := blocks.Blocks(workers, memory, use)
+	if err != nil && (errors.Is(err, r.from.err) || errors.Is(err, io.ErrUnexpectedEOF)) {
+		return r.classify(err)
+	}
+	return err
+}
+
 // Packed returns the number of compressed bytes read so far.
 func (r *Reader) Packed() int64 { return r.from.n }
 

@@ -1,10 +1,10 @@
 package xz
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash"
 	"hash/crc32"
 	"io"
 
@@ -21,13 +21,52 @@ const lzma2Filter = 0x21
 type block struct {
 	header int64 // header size in bytes
 	start  int64 // file offset of the compressed data
-	packed int64 // compressed size; negative if the header omits it
+	packed int64 // compressed size; if the header omits it, negative until the block has ended
 	plain  int64 // uncompressed size; negative if the header omits it
 	dict   int   // dictionary size in bytes
 
-	got int64
-	sum hash.Hash // nil without a check
+	got   int64
+	check byte      // checksum type
+	sum   io.Writer // nil without a check
 }
+
+// read returns the next output of dec, which reads from in. At the block's end, it verifies the block and returns io.EOF.
+func (b *block) read(dec *lzma2, in *counted) ([]byte, error) {
+	p, err := dec.read()
+	if err == io.EOF {
+		return nil, cmp.Or(b.end(in), io.EOF)
+	}
+	if err == nil {
+		err = b.addOutput(p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// end reads the padding and the checksum that follow a block's data.
+func (b *block) end(in *counted) error {
+	packed := in.n - b.start
+	if b.packed >= 0 && b.packed != packed || b.plain >= 0 && b.plain != b.got {
+		return corrupt("block of %d bytes, %d compressed: its header says %d, %d", b.got, packed, b.plain, b.packed)
+	}
+	b.packed = packed
+	if err := readZeros(in, -packed&3); err != nil {
+		return err
+	}
+	want := make([]byte, checkLength(b.check))
+	if _, err := io.ReadFull(in, want); err != nil {
+		return noEOF(err)
+	}
+	if got := checkBytes(b.check, b.sum); string(got) != string(want) {
+		return corrupt("check of a block: %x: must be %x", want, got)
+	}
+	return nil
+}
+
+// stored returns the size that the index must give for the block, if its chunks have packed bytes.
+func (b *block) stored(packed int64) int64 { return b.header + packed + int64(checkLength(b.check)) }
 
 // addOutput counts and checksums decompressed bytes.
 func (b *block) addOutput(p []byte) error {
@@ -36,7 +75,7 @@ func (b *block) addOutput(p []byte) error {
 		return corrupt("block decompresses to more than the %d bytes of its header", b.plain)
 	}
 	if b.sum != nil {
-		b.sum.Write(p)
+		_, _ = b.sum.Write(p) // never fails
 	}
 	return nil
 }

@@ -106,7 +106,7 @@ func (d *lzma) decode(w []byte, at, dict int, in []byte) bool {
 		}
 		n := d.match(posState)
 		distance := int(d.rep[0]) + 1
-		if d.rc.overrun || n > len(w)-at || distance > min(at, dict) {
+		if d.rc.read > len(d.rc.in) || n > len(w)-at || distance > min(at, dict) {
 			return false
 		}
 		copyMatch(w, at, n, distance)
@@ -121,9 +121,12 @@ func copyMatch(w []byte, at, n, distance int) {
 		copy(w[at:at+n], w[at-distance:])
 		return
 	}
-	from, to := w[at-distance:at+n-distance], w[at:at+n]
-	for i := range to {
-		to[i] = from[i]
+	if distance == 1 && w[at-1] == 0 {
+		clear(w[at : at+n])
+		return
+	}
+	for from, end := at-distance, at+n; at < end; { // each copy doubles the repeated part
+		at += copy(w[at:end], w[from:at])
 	}
 }
 
@@ -135,19 +138,12 @@ func (d *lzma) decodeLiteral(w []byte, at int) byte {
 	context := (uint(at)&(1<<d.lp-1))<<d.lc | before>>(8-d.lc)
 	p := d.literal[literalProbs*context:][:literalProbs]
 
-	symbol := uint32(1)
-	if d.state >= 7 { // after a match, use the predicted byte as context until a bit differs
-		matched := uint32(w[at-int(d.rep[0])-1])
-		for symbol < 0x100 {
-			matched <<= 1
-			want := matched & 0x100
-			symbol = symbol<<1 | d.rc.bit(&p[0x100+want+symbol])
-			if symbol&1 != want>>8 {
-				break
-			}
-		}
+	var symbol uint32
+	if d.state >= 7 {
+		symbol = d.rc.matchedLiteral(p, uint32(w[at-int(d.rep[0])-1]))
+	} else {
+		symbol = d.rc.tree(p, 8)
 	}
-	symbol = d.rc.walk(p, symbol, 0x100)
 
 	switch {
 	case d.state < 4:

@@ -15,7 +15,7 @@ const (
 type lzma2 struct {
 	in     io.Reader
 	dict   int    // maximum match distance
-	window []byte // grows with the output, up to dict + max(dict/2, 2*maxChunk)
+	window []byte // grows with the output, up to windowLimit
 	taken  int    // bytes of window that the caller has read
 	lzma   lzma
 	packed [maxPacked]byte
@@ -90,8 +90,8 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 	if _, err := io.ReadFull(d.in, h[:length]); err != nil {
 		return noEOF(err)
 	}
-	n := int(control&0x1f)<<16 + int(binary.BigEndian.Uint16(h)) + 1
-	packed := d.packed[:int(binary.BigEndian.Uint16(h[2:]))+1]
+	n, size := compressedSizes(control, h)
+	packed := d.packed[:size]
 
 	switch {
 	case control >= 0xc0:
@@ -116,10 +116,18 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 	return nil
 }
 
+// compressedSizes decodes the sizes in the header of a compressed chunk.
+func compressedSizes(control byte, h []byte) (plain, packed int) {
+	return int(control&0x1f)<<16 + int(binary.BigEndian.Uint16(h)) + 1, int(binary.BigEndian.Uint16(h[2:])) + 1
+}
+
+// windowLimit returns the largest window for a dictionary, in bytes.
+func windowLimit(dict int) int { return dict + max(dict/2, 2*maxChunk) }
+
 // extend grows the window by n bytes and returns their offset. It discards bytes that no match can reach, in multiples
 // of 16, because the model depends on the low four bits of a position.
 func (d *lzma2) extend(n int) int {
-	limit := d.dict + max(d.dict/2, 2*maxChunk)
+	limit := windowLimit(d.dict)
 	if len(d.window)+n > limit {
 		keep := min(d.dict+posStates, len(d.window))
 		gone := (len(d.window) - keep) &^ (posStates - 1)

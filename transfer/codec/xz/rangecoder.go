@@ -1,5 +1,7 @@
 package xz
 
+import "math/bits"
+
 // prob is the probability that a bit is 0, in 2048ths.
 type prob uint16
 
@@ -18,10 +20,10 @@ func resetProbs(p []prob) {
 
 // rangeDecoder decodes bits from the compressed bytes of one chunk.
 type rangeDecoder struct {
-	in      []byte // unread input
-	rng     uint32
-	code    uint32
-	overrun bool // the decoder read past the end of the input
+	in   []byte
+	read int // bytes of in; more than its length after an overrun
+	rng  uint32
+	code uint32
 }
 
 // start initializes the decoder for a chunk, and reports whether the chunk's first bytes are valid.
@@ -34,17 +36,21 @@ func (d *rangeDecoder) start(in []byte) bool {
 }
 
 // ended reports whether decoding consumed exactly the chunk's bytes.
-func (d *rangeDecoder) ended() bool { return !d.overrun && len(d.in) == 0 && d.code == 0 }
+func (d *rangeDecoder) ended() bool { return d.read == len(d.in) && d.code == 0 }
+
+// nextByte returns 0 beyond the end of the input.
+func (d *rangeDecoder) nextByte() uint32 {
+	at := d.read
+	d.read++
+	if uint(at) >= uint(len(d.in)) {
+		return 0
+	}
+	return uint32(d.in[at])
+}
 
 func (d *rangeDecoder) fill() {
 	d.rng <<= 8
-	d.code <<= 8
-	if len(d.in) == 0 {
-		d.overrun = true
-		return
-	}
-	d.code |= uint32(d.in[0])
-	d.in = d.in[1:]
+	d.code = d.code<<8 | d.nextByte()
 }
 
 // bit decodes one bit with probability *p and updates *p.
@@ -82,49 +88,52 @@ func (d *rangeDecoder) direct(n uint32) uint32 {
 	return out
 }
 
-// walk decodes bits down a probability tree from node m, most significant first, and returns the first node at or above
-// limit. It inlines bit to keep the state in registers, because this is the hottest loop.
-func (d *rangeDecoder) walk(p []prob, m, limit uint32) uint32 {
-	rng := d.rng
-	code := d.code
-	for m < limit {
-		q := &p[m]
-		v := uint32(*q)
-		bound := rng >> probBits * v
-		if code < bound {
-			rng = bound
-			*q = prob(v + (1<<probBits-v)>>probMove)
-			m <<= 1
-		} else {
-			rng -= bound
-			code -= bound
-			*q = prob(v - v>>probMove)
-			m = m<<1 | 1
-		}
-		if rng < topValue {
-			d.rng = rng
-			d.code = code
-			d.fill()
-			rng = d.rng
-			code = d.code
-		}
-	}
-	d.rng = rng
-	d.code = code
-	return m
+// split is bit without branches, for bits that the CPU cannot predict. isZero is all ones if the bit is 0.
+func split(p *prob, rng, code uint32) (newRange, newCode, isZero uint32) {
+	v := uint32(*p)
+	bound := rng >> probBits * v
+	isZero = uint32((uint64(code) - uint64(bound)) >> 32)
+	*p = prob(v - (v-isZero&(1<<probBits-1<<probMove+1))>>probMove) // for a 0, the difference wraps and raises v
+	return bound&isZero | (rng-bound)&^isZero, code - bound&^isZero, isZero
 }
 
-// tree decodes a number of n bits, the highest first; p has 1<<n probabilities.
-func (d *rangeDecoder) tree(p []prob, n uint32) uint32 { return d.walk(p, 1, 1<<n) - 1<<n }
-
-// reverse decodes a number of n bits, the lowest first.
-func (d *rangeDecoder) reverse(p []prob, n uint32) uint32 {
-	m := uint32(1)
-	out := uint32(0)
-	for i := range n {
-		b := d.bit(&p[m])
-		m = m<<1 | b
-		out |= b << i
+// tree decodes a number of n bits, the highest first; p has 1<<n probabilities. It keeps the state in registers, because
+// this is the hottest loop.
+func (d *rangeDecoder) tree(p []prob, n uint32) uint32 {
+	rng, code := d.rng, d.code
+	node := uint32(1)
+	for range n {
+		var isZero uint32
+		rng, code, isZero = split(&p[node], rng, code)
+		node = 2*node + 1 + isZero
+		if rng < topValue {
+			rng, code = rng<<8, code<<8|d.nextByte()
+		}
 	}
-	return out
+	d.rng, d.code = rng, code
+	return node - 1<<n
+}
+
+// reverse decodes a number of n <= 8 bits, the lowest first.
+func (d *rangeDecoder) reverse(p []prob, n uint32) uint32 {
+	return uint32(bits.Reverse8(uint8(d.tree(p, n)))) >> (8 - n)
+}
+
+// matchedLiteral decodes the byte after a match. The predicted byte selects the probabilities until a bit differs from it.
+func (d *rangeDecoder) matchedLiteral(p []prob, predicted uint32) uint32 {
+	rng, code := d.rng, d.code
+	node := uint32(1)
+	agrees := uint32(0x100) // 0 once a bit has differed
+	for range 8 {
+		predicted <<= 1
+		var isZero uint32
+		rng, code, isZero = split(&p[agrees+predicted&agrees+node], rng, code)
+		node = 2*node + 1 + isZero
+		agrees &= predicted ^ isZero
+		if rng < topValue {
+			rng, code = rng<<8, code<<8|d.nextByte()
+		}
+	}
+	d.rng, d.code = rng, code
+	return node - 0x100
 }

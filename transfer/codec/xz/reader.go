@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"hash"
 	"hash/crc32"
-	"hash/crc64"
 	"io"
 
 	"loggia/transfer/codec"
@@ -39,7 +38,7 @@ func NewReader(r io.Reader, maxDict int) *Reader {
 }
 
 type counted struct {
-	r *bufio.Reader
+	r io.Reader
 	n int64
 }
 
@@ -66,15 +65,14 @@ func (r *Reader) next() error {
 	if r.block == nil {
 		return r.nextBlock()
 	}
-	b, err := r.dec.read()
-	if err == io.EOF {
-		err = r.endBlock()
+	var err error
+	r.left, err = r.block.read(&r.dec, r.in)
+	if err != io.EOF {
+		return err
 	}
-	if err == nil && r.block != nil {
-		r.left = b
-		err = r.block.addOutput(b)
-	}
-	return err
+	r.records.add(r.block.stored(r.block.packed), r.block.got)
+	r.block = nil
+	return nil
 }
 
 // nextBlock begins the next block of this stream, or ends the stream and begins the next.
@@ -89,6 +87,7 @@ func (r *Reader) nextBlock() error {
 	if err != nil {
 		return err
 	}
+	b.check = r.check
 	b.sum = newSum(r.check)
 	r.block = b
 	r.dec.start(r.in, b.dict)
@@ -127,28 +126,6 @@ func (r *Reader) startStream() error {
 		return fmt.Errorf("%w: xz: check %d: must be none, CRC32, CRC64 or SHA-256", codec.ErrFeature, r.check)
 	}
 	r.records = newRecords()
-	return nil
-}
-
-// endBlock reads the padding and the checksum that follow a block's data.
-func (r *Reader) endBlock() error {
-	b := r.block
-	r.block = nil
-	packed := r.in.n - b.start
-	if b.packed >= 0 && b.packed != packed || b.plain >= 0 && b.plain != b.got {
-		return corrupt("block of %d bytes, %d compressed: its header says %d, %d", b.got, packed, b.plain, b.packed)
-	}
-	if err := readZeros(r.in, -packed&3); err != nil {
-		return err
-	}
-	want := make([]byte, checkLength(r.check))
-	if _, err := io.ReadFull(r.in, want); err != nil {
-		return noEOF(err)
-	}
-	if got := checkBytes(r.check, b.sum); string(got) != string(want) {
-		return corrupt("check of a block: %x: must be %x", want, got)
-	}
-	r.records.add(b.header+packed+int64(len(want)), b.got)
 	return nil
 }
 
@@ -198,14 +175,12 @@ func checkLength(kind byte) int {
 	return -1
 }
 
-var crc64Table = crc64.MakeTable(crc64.ECMA)
-
-func newSum(kind byte) hash.Hash {
+func newSum(kind byte) io.Writer {
 	switch kind {
 	case checkCRC32:
 		return crc32.NewIEEE()
 	case checkCRC64:
-		return crc64.New(crc64Table)
+		return new(sparseCRC64)
 	case checkSHA256:
 		return sha256.New()
 	}
@@ -213,14 +188,14 @@ func newSum(kind byte) hash.Hash {
 }
 
 // checkBytes returns a checksum in the byte order of the file.
-func checkBytes(kind byte, sum hash.Hash) []byte {
+func checkBytes(kind byte, sum io.Writer) []byte {
 	switch kind {
 	case checkCRC32:
 		return binary.LittleEndian.AppendUint32(nil, sum.(hash.Hash32).Sum32())
 	case checkCRC64:
-		return binary.LittleEndian.AppendUint64(nil, sum.(hash.Hash64).Sum64())
+		return binary.LittleEndian.AppendUint64(nil, uint64(*sum.(*sparseCRC64)))
 	case checkSHA256:
-		return sum.Sum(nil)
+		return sum.(hash.Hash).Sum(nil)
 	}
 	return nil
 }

@@ -58,7 +58,11 @@ func pack(t testing.TB, plain []byte, args ...string) []byte {
 	return out
 }
 
+// unpack returns the result of Read, or an error if Blocks has another.
 func unpack(packed []byte) ([]byte, error) {
+	if err := compareReaders(packed, maxDict, 3, 1<<30); err != nil {
+		return nil, err
+	}
 	return io.ReadAll(NewReader(bytes.NewReader(packed), maxDict))
 }
 
