@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"loggia/diskformat"
+	"loggia/internal/budget"
 	"loggia/internal/hostfs"
 	"loggia/internal/userdir"
 	"loggia/transfer/chunk"
@@ -82,9 +83,12 @@ func (d Disk) CacheKey() diskformat.Stamp {
 	return d.Stamp()
 }
 
-// Open opens all disks of an image. The first is the OS disk.
+// Open opens all disks of an image. The first is the OS disk. The default of o.Budget is that of the process.
 func Open(ctx context.Context, path string, o image.Options) ([]Disk, error) {
-	dec, err := codec.NewDecoder(2)
+	if o.Budget == nil {
+		o.Budget = budget.OfProcess()
+	}
+	dec, err := codec.NewDecoder(o.Budget.Cores())
 	if err != nil {
 		return nil, err
 	}

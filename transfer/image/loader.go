@@ -11,9 +11,11 @@ import (
 	"hash"
 	"io"
 	"math"
+	"sync"
 
 	"loggia/diskformat"
 	"loggia/internal/checksum"
+	"loggia/transfer/codec"
 	"loggia/transfer/codec/stream"
 )
 
@@ -26,9 +28,12 @@ const (
 type loader struct {
 	o           Options
 	image       Image
-	scratchUsed int64
-	budget      int64 // bytes that may still be decompressed or hashed; see expansionLimit
 	done, total int64 // for Options.Progress
+
+	mu          sync.Mutex // guards the following, and the sizes of a scratch file, while workers write to it
+	scratchUsed int64
+	unchecked   int64 // bytes written since the free space was checked
+	budget      int64 // bytes that may still be decompressed or hashed; see expansionLimit
 }
 
 // file is the input, or a file found inside it.
@@ -52,7 +57,7 @@ func newLoader(o Options) *loader {
 }
 
 func (l *loader) diskOptions() diskformat.Options {
-	return diskformat.Options{Format: l.o.Format, MaxSize: l.o.MaxSize, Zstd: l.o.Zstd}
+	return diskformat.Options{Format: l.o.Format, MaxSize: l.o.MaxSize, Zstd: l.o.Zstd, Deflate: codec.Deflate{}}
 }
 
 func (l *loader) warn(format string, args ...any) {
@@ -124,6 +129,9 @@ func (l *loader) addCompressed(ctx context.Context, f file, kind stream.Kind) er
 	if f.scratch != nil {
 		l.release(f.scratch)
 	}
+	if f.archives == 0 {
+		l.image.Decompressed = true
+	}
 	f.Source = s.source()
 	f.scratch = s
 	if err := l.add(ctx, f); err != nil {
@@ -141,6 +149,9 @@ func (l *loader) decompress(ctx context.Context, src diskformat.Source, kind str
 		return nil, err
 	}
 	defer r.Close()
+	if kind == stream.XZ {
+		return l.spoolBlocks(ctx, r)
+	}
 	return l.spool(&watchedReader{ctx: ctx, r: r})
 }
 

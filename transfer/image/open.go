@@ -11,7 +11,9 @@ import (
 	"path/filepath"
 
 	"loggia/diskformat"
+	"loggia/internal/budget"
 	"loggia/internal/checksum"
+	"loggia/transfer/buffer"
 )
 
 // Options control how an image is read.
@@ -37,6 +39,14 @@ type Options struct {
 	TempDir string
 	// Room limits the scratch space in bytes; 0 means no limit. Runs of zeros take no space.
 	Room int64
+	// KeepFree stops unpacking with ErrNoRoom when the file system of TempDir has fewer free bytes, whoever took them.
+	KeepFree int64
+	// Workers is how many blocks of an xz file are unpacked at once; 0 takes it from Budget.
+	Workers int
+	// Budget provides the cores and the memory for those workers; nil assumes that the process has no other transfer.
+	Budget *budget.Budget
+	// Spare, if set, provides the memory instead. Unpacking leaves half of it for other work.
+	Spare *buffer.Spare
 	// Progress reports the bytes read for checksums and unpacking. total grows with each further pass,
 	// and is 0 while a stream is read.
 	Progress func(done, total int64)
@@ -57,6 +67,8 @@ type Image struct {
 	Warnings []string
 	// Unpacked reports whether the input was compressed or an archive.
 	Unpacked bool
+	// Decompressed reports whether the input as a whole was compressed, so that the disks no longer read it.
+	Decompressed bool
 	// Guards detect changes to the local files that were opened: the input first, then any VMDK extents.
 	Guards []*diskformat.Guard
 	// Descriptor is the text of an OVA's OVF descriptor, or nil.

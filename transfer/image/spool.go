@@ -2,10 +2,12 @@ package image
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"math"
 	"os"
+	"sync"
 
 	"loggia/diskformat"
 	"loggia/internal/hostfs"
@@ -15,10 +17,17 @@ const (
 	// holeBlock is the granularity of holes in a scratch file. It matches the hole granularity of disks.
 	holeBlock = 64 << 10
 	// batch is how many bytes are written at once.
-	batch = 16 * holeBlock
+	batch = 4 * holeBlock
+	// filePage is the least space that a write can allocate.
+	filePage = 4 << 10
+	// spaceCheckBytes is how much is written between two checks of the free space.
+	spaceCheckBytes = 4 << 20
 )
 
-var zeros [holeBlock]byte
+var (
+	zeros   [holeBlock]byte
+	batches = sync.Pool{New: func() any { return new([batch]byte) }}
+)
 
 // To stop archive bombs, an input may expand to at most expansionFloor plus expansionRatio times its size. One layer of
 // xz, gzip, lz4 or zstd stays below the ratio even for an empty disk (zstd reaches 32,768).
@@ -66,25 +75,43 @@ func (l *loader) release(s *scratch) {
 
 // spool copies r to a new scratch file.
 func (l *loader) spool(r io.Reader) (*scratch, error) {
+	s, err := l.newScratch()
+	if err == nil {
+		err = l.copyAt(s, 0, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, s.finish()
+}
+
+func (l *loader) newScratch() (*scratch, error) {
 	f, err := hostfs.CreateUnlinked(l.o.TempDir, ".loggia-unpacked-")
 	if err != nil {
 		return nil, fmt.Errorf("create scratch file: %w", err)
 	}
 	l.image.files = append(l.image.files, f)
 	hostfs.MakeSparse(f)
-	s := &scratch{file: f}
-	buf := make([]byte, batch)
+	return &scratch{file: f}, nil
+}
+
+// finish extends the file over a hole at its end.
+func (s *scratch) finish() error { return scratchError(s.file.Truncate(s.size)) }
+
+// copyAt copies r to an offset of s. Calls for different parts of s may be concurrent.
+func (l *loader) copyAt(s *scratch, at int64, r io.Reader) error {
+	buf := batches.Get().(*[batch]byte)
+	defer batches.Put(buf)
 	for {
-		n, readErr := fill(r, buf)
+		length := cmp.Or(-at&(holeBlock-1), batch) // a short first batch aligns the holes
+		n, readErr := fill(r, buf[:length])
 		if readErr != nil && readErr != io.EOF {
-			return nil, readErr
+			return readErr
 		}
-		if err := l.appendTo(s, buf[:n]); err != nil {
-			return nil, scratchError(err)
+		if err := l.writeAt(s, buf[:n], at); err != nil || readErr == io.EOF {
+			return scratchError(err)
 		}
-		if readErr == io.EOF {
-			return s, scratchError(f.Truncate(s.size))
-		}
+		at += int64(n)
 	}
 }
 
@@ -105,30 +132,52 @@ func fill(r io.Reader, buf []byte) (n int, err error) {
 	return n, err
 }
 
-// appendTo appends b to s and leaves holes for its zeros.
-func (l *loader) appendTo(s *scratch, b []byte) error {
-	if err := l.checkUnpackedSize(s.size + int64(len(b))); err != nil {
-		return err
-	}
-	if err := l.spend(int64(len(b))); err != nil {
-		return err
-	}
+// writeAt writes b to s and leaves holes for its zeros.
+func (l *loader) writeAt(s *scratch, b []byte, at int64) error {
 	for len(b) > 0 {
 		n, hole := nextRun(b)
-		if !hole {
-			s.allocated += int64(n)
-			l.scratchUsed += int64(n)
-			if l.o.Room > 0 && l.scratchUsed > l.o.Room {
-				return fmt.Errorf("%w: it needs more than %d bytes", ErrNoRoom, l.o.Room)
-			}
-			if _, err := s.file.WriteAt(b[:n], s.size); err != nil {
-				return err
-			}
+		err := l.charge(s, at, at+int64(n), hole)
+		if err == nil && !hole {
+			_, err = s.file.WriteAt(b[:n], at)
+		}
+		if err != nil {
+			return err
 		}
 		b = b[n:]
-		s.size = s.size + int64(n)
+		at += int64(n)
 	}
 	return nil
+}
+
+// charge counts a range of s against all limits, before it is written.
+func (l *loader) charge(s *scratch, start, end int64, hole bool) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s.size = max(s.size, end)
+	if err := cmp.Or(l.checkUnpackedSize(end), l.spend(end-start)); err != nil || hole {
+		return err
+	}
+
+	n := end - start
+	if start > 0 { // each of many tiny xz blocks can allocate a page
+		n = max(n, filePage)
+	}
+	s.allocated += n
+	l.scratchUsed += n
+	if l.o.Room > 0 && l.scratchUsed > l.o.Room {
+		return fmt.Errorf("%w: it needs more than %d bytes", ErrNoRoom, l.o.Room)
+	}
+
+	l.unchecked += n
+	if l.o.KeepFree == 0 || l.unchecked < spaceCheckBytes {
+		return nil
+	}
+	space, err := hostfs.SpaceOf(cmp.Or(l.o.TempDir, os.TempDir()))
+	if err == nil && space.Free < l.o.KeepFree {
+		return fmt.Errorf("%w: %d bytes are left, and %d must stay free", ErrNoRoom, space.Free, l.o.KeepFree)
+	}
+	l.unchecked = 0
+	return err
 }
 
 // nextRun returns the length of the run of holes or of data at the start of b, and which of the two it is.

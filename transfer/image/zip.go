@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"loggia/diskformat"
+	"loggia/transfer/codec"
 	"loggia/transfer/codec/stream"
 )
 
@@ -29,6 +30,7 @@ func indexZip(src diskformat.Source, a *archive) error {
 	}
 	in.indexing = false
 
+	r.RegisterDecompressor(zip.Deflate, codec.Deflate{}.NewReader)
 	for method, kind := range zipMethods {
 		r.RegisterDecompressor(method, func(compressed io.Reader) io.ReadCloser {
 			plain, _ := stream.NewReader(kind, compressed) // these kinds report errors from Read

@@ -1,15 +1,12 @@
 package imagefile
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -21,7 +18,6 @@ import (
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
-	"loggia/transfer/codec"
 	"loggia/transfer/pull"
 )
 
@@ -143,35 +139,6 @@ func (o *OutputFlags) Apply(opts *pull.Options, v v1.Version, root digest.Digest
 type roundedLayout struct{ diskformat.Layout }
 
 func (l roundedLayout) Name() string { return l.Layout.Name() + "-rounded" }
-
-// packVMDK writes the raw disk at a path as a stream-optimized VMDK.
-func packVMDK(ctx context.Context, from string, to *os.File) error {
-	disk, err := diskformat.OpenBlob(from)
-	if err != nil {
-		return err
-	}
-	defer disk.Close()
-	return diskformat.PackVMDK(ctx, to, disk, min(runtime.GOMAXPROCS(0), 8))
-}
-
-// packQCOW2 writes the raw disk at a path as a compressed qcow2.
-func packQCOW2(ctx context.Context, from string, to *os.File) error {
-	disk, err := diskformat.OpenBlob(from)
-	if err != nil {
-		return err
-	}
-	defer disk.Close()
-	workers := min(runtime.GOMAXPROCS(0), 8)
-	enc, err := codec.NewEncoder(workers, 64<<10)
-	if err != nil {
-		return err
-	}
-	size, err := diskformat.PackQCOW2(ctx, to, disk, enc, workers)
-	if err == nil {
-		err = to.Truncate(size)
-	}
-	return errors.Join(err, enc.Close())
-}
 
 // TempDirFor returns the directory for the temporary files of a pull: that of the output, or the system's temporary
 // directory if the output is not a file, or if its file system cannot hold such files.

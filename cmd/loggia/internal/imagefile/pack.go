@@ -1,0 +1,68 @@
+package imagefile
+
+import (
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"loggia/diskformat"
+	"loggia/internal/budget"
+	"loggia/transfer/codec"
+)
+
+const (
+	// packWorkerMemory is what a worker of PackVMDK or PackQCOW2 uses, in bytes.
+	packWorkerMemory = 5 << 20
+	// minPackWorkers fit into the memory that the pull still holds for its finished download.
+	minPackWorkers = 2
+	// packJoinTimeout limits the wait behind other transfers, which may themselves wait for this pull to end.
+	packJoinTimeout = 100 * time.Millisecond
+)
+
+// acquirePackWorkers returns one worker per core, as far as the budget has memory for them.
+func acquirePackWorkers(ctx context.Context, b *budget.Budget) (workers int, release func()) {
+	workers = min(minPackWorkers, b.Cores())
+	ctx, cancel := context.WithTimeout(ctx, packJoinTimeout)
+	defer cancel()
+	share, err := b.Join(ctx, 0)
+	if err != nil {
+		return workers, func() {}
+	}
+	for workers < b.Cores() && share.Grow(packWorkerMemory) {
+		workers++
+	}
+	return workers, share.Close
+}
+
+// packVMDK writes the raw disk at a path as a stream-optimized VMDK.
+func packVMDK(ctx context.Context, from string, to *os.File) error {
+	disk, err := diskformat.OpenBlob(from)
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	workers, release := acquirePackWorkers(ctx, budget.OfProcess())
+	defer release()
+	return diskformat.PackVMDKWith(ctx, to, disk, codec.Deflate{}, workers)
+}
+
+// packQCOW2 writes the raw disk at a path as a compressed qcow2.
+func packQCOW2(ctx context.Context, from string, to *os.File) error {
+	disk, err := diskformat.OpenBlob(from)
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	workers, release := acquirePackWorkers(ctx, budget.OfProcess())
+	defer release()
+	enc, err := codec.NewEncoder(workers, 64<<10)
+	if err != nil {
+		return err
+	}
+	size, err := diskformat.PackQCOW2(ctx, to, disk, enc, workers)
+	if err == nil {
+		err = to.Truncate(size)
+	}
+	return errors.Join(err, enc.Close())
+}
