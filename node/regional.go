@@ -27,7 +27,6 @@ import (
 	"loggia/node/member"
 	"loggia/node/service"
 	"loggia/node/status"
-	"loggia/transfer/buffer"
 	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
 )
@@ -388,7 +387,9 @@ func (r *regional) buildImports() {
 		Live:    r.live,
 		Pages:   r.pages,
 		Disk:    func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
-		Pool:    buffer.New(n.limits.Imports),
+		Pool:    n.spare.NewPool(n.limits.Imports),
+		Spare:   n.spare,
+		Workers: n.limits.ImportWorkers,
 		Zstd:    r.memory.decoder,
 		TempDir: n.dir.Temp(),
 		Log:     n.logger("imports"),

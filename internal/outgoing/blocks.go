@@ -1,13 +1,16 @@
 package outgoing
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"loggia/internal/backoff"
@@ -18,12 +21,13 @@ import (
 const (
 	blockSize = 4 << 20
 	maxBlocks = 6
-	maxTries  = 4 // per block, for transient errors
-	scattered = 2 // after fetching this multiple of the file's size, download the whole file instead
+	maxAhead  = maxBlocks - 2 // blocks that are fetched ahead share the memory of the cache
+	maxTries  = 4             // per block, for transient errors
+	scattered = 2             // after fetching this multiple of the file's size, download the whole file instead
 )
 
 // Blocks provides random access to a remote file, through a cache of 4 MiB blocks. If the access pattern makes it fetch
-// blocks repeatedly, it downloads the whole file to disk. It is safe for concurrent use.
+// blocks repeatedly, or after Keep, it also stores them on disk. It is safe for concurrent use.
 //
 // A block that is fetched again must have the same content, or the read fails with ErrChanged. A checksum that was
 // verified in one pass therefore holds for all later reads, whatever the server's ETag says.
@@ -40,16 +44,19 @@ type Blocks struct {
 
 	sums map[int64][sha256.Size]byte // guarded by mu; of each block's first fetch, by offset
 
+	local atomic.Pointer[localCopy] // nil until blocks are stored on disk
+	ahead atomic.Int64              // how many blocks are fetched before they are read
+
 	copying sync.Once
-	spool   *os.File // set by the download to disk
-	failed  error    // error of the download to disk
+	failed  error // of the download that scattered reads start
 }
 
 type block struct {
-	n    int64
-	once sync.Once
-	data []byte
-	err  error
+	n          int64
+	concurrent bool          // it is fetched ahead, or beside such a block, which may be why the server refuses it
+	done       chan struct{} // closed when data or err is set
+	data       []byte
+	err        error
 }
 
 // NewBlocks returns a reader for a file of the given size, usable until ctx ends. fetch must fill b from offset off,
@@ -68,10 +75,9 @@ func (f *Blocks) Size() int64 { return f.size }
 // Close removes the downloaded file, if any. No reads may be in progress.
 func (f *Blocks) Close() error {
 	f.copying.Do(func() { f.failed = os.ErrClosed })
-	if f.spool == nil {
-		return nil
-	}
-	return f.spool.Close()
+	f.ahead.Store(0)
+	f.local.Load().drop(os.ErrClosed)
+	return nil
 }
 
 func (f *Blocks) ReadAt(p []byte, off int64) (int, error) {
@@ -85,21 +91,37 @@ func (f *Blocks) ReadAt(p []byte, off int64) (int, error) {
 			return done, io.EOF
 		}
 		if f.outOfOrder() {
-			f.copying.Do(f.copy)
-			if f.failed != nil {
-				return done, f.failed
+			f.copying.Do(func() { f.failed = f.copy() })
+			if err := cmp.Or(f.failed, f.local.Load().dropped()); err != nil {
+				return done, err
 			}
-			n, err := f.spool.ReadAt(p[done:], at)
-			return done + n, err
 		}
-		data, err := f.block(at / blockSize)
-		if err != nil {
+		n := int(min(int64(len(p)-done), blockSize-at%blockSize, f.size-at))
+		if err := f.readInBlock(p[done:done+n], at); err != nil {
 			return done, err
 		}
-		done += copy(p[done:], data[at%blockSize:])
+		done += n
 	}
 	return done, nil
 }
+
+// Keep prepares for reading the whole file more than once. If the disk has ample room, each block is stored there when it is
+// first fetched, and up to the given number of blocks are fetched ahead. The copy is dropped if other work needs its space,
+// and reads then fetch their blocks again. Call Keep before the first read.
+func (f *Blocks) Keep(ahead int) {
+	room, err := Room(f.dir)
+	keepFree := max(room, maxReserve)
+	if err != nil || f.size > min(room/2, 2*room-keepFree) {
+		return
+	}
+	if local, err := newLocalCopy(f.dir, f.size, keepFree); err == nil {
+		f.local.Store(local)
+		f.ahead.Store(int64(min(ahead, maxAhead)))
+	}
+}
+
+// Local reports whether the whole file is on disk, so that reads in any order are cheap.
+func (f *Blocks) Local() bool { return f.local.Load().complete() }
 
 func (f *Blocks) outOfOrder() bool {
 	f.mu.Lock()
@@ -108,47 +130,112 @@ func (f *Blocks) outOfOrder() bool {
 }
 
 // copy downloads the whole file to disk.
-func (f *Blocks) copy() {
+func (f *Blocks) copy() error {
 	room, err := Room(f.dir)
-	if err == nil && f.size > room {
-		err = fmt.Errorf("%w: the format needs a temporary file of %d bytes, and the limit (half the free space) is %d",
+	if err != nil {
+		return err
+	}
+	if f.size > room {
+		return fmt.Errorf("%w: the format needs a temporary file of %d bytes, and the limit (half the free space) is %d",
 			ErrNoRoom, f.size, room)
 	}
-	if err == nil {
-		f.spool, err = spoolIn(f.dir)
+	local, err := newLocalCopy(f.dir, f.size, Reserve(room))
+	if err != nil {
+		return err
 	}
+	f.local.Swap(local).drop(os.ErrClosed)
 	buf := make([]byte, min(blockSize, f.size))
-	for at := int64(0); err == nil && at < f.size; at += blockSize {
+	for at := int64(0); at < f.size; at += blockSize {
 		b := buf[:min(blockSize, f.size-at)]
-		if err = f.fetchWithRetry(b, at); err == nil {
-			_, err = f.spool.WriteAt(b, at)
-			f.progress(at+int64(len(b)), f.size)
+		if err := f.fetchWithRetry(b, at, maxTries); err != nil {
+			return err
 		}
+		if !local.store(at/blockSize, b) {
+			return local.dropped()
+		}
+		f.progress(at+int64(len(b)), f.size)
 	}
-	f.failed = err
+	return nil
 }
 
 // spoolIn creates an unlinked temporary file, which disappears when the process ends.
 func spoolIn(dir string) (*os.File, error) { return hostfs.CreateUnlinked(dir, "import-") }
 
-// block returns block n. Concurrent callers share one fetch. Failures are not cached.
-func (f *Blocks) block(n int64) ([]byte, error) {
-	b := f.cached(n)
-	b.once.Do(func() {
-		data := make([]byte, min(blockSize, f.size-n*blockSize))
-		b.err = f.fetchWithRetry(data, n*blockSize)
-		if b.err == nil {
-			b.data = data
+// readInBlock fills p from an offset, within one block. Concurrent callers share one fetch. Failures are not cached.
+func (f *Blocks) readInBlock(p []byte, at int64) error {
+	n := at / blockSize
+	f.readAhead(n)
+	for !f.local.Load().read(p, at) {
+		b, isNew := f.cached(n, false)
+		if b == nil { // it has just been stored
+			continue
 		}
-	})
-	if b.err != nil {
+		if isNew {
+			f.load(b)
+		}
+		<-b.done
+		if b.err == nil {
+			copy(p, b.data[at%blockSize:])
+			return nil
+		}
+		if !b.concurrent || errors.Is(b.err, ErrChanged) {
+			return b.err
+		}
+		f.awaitFetches() // and then repeat the request alone
+	}
+	return nil
+}
+
+// readAhead starts to fetch the blocks that follow block n, if there is a local copy to store them in.
+func (f *Blocks) readAhead(n int64) {
+	if f.local.Load().dropped() != nil {
+		f.ahead.Store(0)
+	}
+	last := min(n+f.ahead.Load(), (f.size-1)/blockSize)
+	for next := n + 1; next <= last; next++ {
+		if b, isNew := f.cached(next, true); isNew {
+			go f.load(b)
+		}
+	}
+}
+
+// load fetches a block that cached has just added. The block stays in memory unless it failed or is on disk.
+func (f *Blocks) load(b *block) {
+	defer close(b.done)
+	tries := maxTries
+	if b.concurrent {
+		tries = 1
+	}
+	b.data = make([]byte, min(blockSize, f.size-b.n*blockSize))
+	b.err = f.fetchWithRetry(b.data, b.n*blockSize, tries)
+	if b.err != nil || f.local.Load().store(b.n, b.data) {
 		f.forget(b)
 	}
-	return b.data, b.err
+}
+
+// fetching returns the blocks in memory that have not arrived yet. The caller must hold f.mu.
+func (f *Blocks) fetching() []*block {
+	return slices.DeleteFunc(slices.Clone(f.blocks), func(b *block) bool {
+		select {
+		case <-b.done:
+			return true
+		default:
+			return false
+		}
+	})
+}
+
+func (f *Blocks) awaitFetches() {
+	f.mu.Lock()
+	blocks := f.fetching()
+	f.mu.Unlock()
+	for _, b := range blocks {
+		<-b.done
+	}
 }
 
 // fetchWithRetry fills b with the block at offset off, retrying transient errors.
-func (f *Blocks) fetchWithRetry(b []byte, off int64) error {
+func (f *Blocks) fetchWithRetry(b []byte, off int64, tries int) error {
 	f.mu.Lock()
 	f.fetched += int64(len(b))
 	f.mu.Unlock()
@@ -158,7 +245,8 @@ func (f *Blocks) fetchWithRetry(b []byte, off int64) error {
 		if err == nil {
 			return f.checkUnchanged(b, off)
 		}
-		if try == maxTries || !transient(err) || backoff.Sleep(f.ctx, waits.Next()) != nil {
+		f.ahead.Store(0) // the server may limit its connections
+		if try == tries || !transient(err) || backoff.Sleep(f.ctx, waits.Next()) != nil {
 			return err
 		}
 	}
@@ -195,21 +283,26 @@ func transient(err error) bool {
 	return !errors.As(err, new(Final))
 }
 
-func (f *Blocks) cached(n int64) *block {
+// cached returns block n in memory, or nil if it is on disk. If it is new, the caller must load it. A block for a
+// read-ahead is added only if that evicts no other.
+func (f *Blocks) cached(n int64, ahead bool) (b *block, isNew bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for i, b := range f.blocks {
-		if b.n == n {
-			f.blocks = append(append(f.blocks[:i:i], f.blocks[i+1:]...), b)
-			return b
-		}
+	if f.local.Load().has(n) || ahead && len(f.blocks) > maxAhead {
+		return nil, false
 	}
-	b := &block{n: n}
+	if i := slices.IndexFunc(f.blocks, func(b *block) bool { return b.n == n }); i >= 0 {
+		b = f.blocks[i]
+		f.blocks = append(slices.Delete(f.blocks, i, i+1), b)
+		return b, false
+	}
+	besideAhead := slices.ContainsFunc(f.fetching(), func(b *block) bool { return b.concurrent })
+	b = &block{n: n, concurrent: ahead || besideAhead, done: make(chan struct{})}
 	f.blocks = append(f.blocks, b)
 	if len(f.blocks) > maxBlocks {
-		f.blocks = f.blocks[1:]
+		f.blocks = slices.Delete(f.blocks, 0, 1)
 	}
-	return b
+	return b, true
 }
 
 func (f *Blocks) forget(b *block) {

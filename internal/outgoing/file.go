@@ -14,8 +14,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"loggia/internal/hostfs"
 )
 
 // File provides random access to a remote file. It uses range requests if the server supports them, and otherwise
@@ -146,6 +144,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 		}
 	}()
 
+	guard := &spaceGuard{dir: dir, keepFree: Reserve(room)}
 	sum := sha256.New()
 	f.validators = validators(resp)
 	body := bufio.NewReaderSize(&watchedBody{r: resp.Body, progress: progress, length: resp.ContentLength}, peekSize)
@@ -153,7 +152,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 	if coding == "gzip" && isMislabeledGzip(body, f.url, resp.Request.URL.String()) {
 		coding = ""
 	}
-	f.size, err = copyDecoded(io.MultiWriter(f.spool, sum), body, coding, min(max, room)+1)
+	f.size, err = copyDecoded(io.MultiWriter(guard, f.spool, sum), body, coding, min(max, room)+1)
 	if err != nil {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, err)
 	}
@@ -166,15 +165,6 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 		return fmt.Errorf("%w: exceeds half the free space, %d bytes", ErrNoRoom, room)
 	}
 	return tooLarge(f.size, max)
-}
-
-// Room returns the bytes that a download may use in dir: half of the free space, because the directory is shared.
-func Room(dir string) (int64, error) {
-	space, err := hostfs.SpaceOf(dir)
-	if err != nil {
-		return 0, fmt.Errorf("free space of %s: %w", dir, err)
-	}
-	return space.Free / 2, nil
 }
 
 // maxBlockTime is how long a server may take per blockSize bytes. A slower one would keep other imports waiting for a
@@ -219,6 +209,16 @@ func (f *File) Size() int64 { return f.size }
 
 // Downloaded reports whether Open has copied the file to disk. Otherwise reads fetch it by ranges.
 func (f *File) Downloaded() bool { return f.spool != nil }
+
+// Keep is Blocks.Keep. It does nothing if the file was downloaded.
+func (f *File) Keep(ahead int) {
+	if f.spool == nil {
+		f.blocks.Keep(ahead)
+	}
+}
+
+// Local reports whether the whole file is on disk, so that reads in any order are cheap.
+func (f *File) Local() bool { return f.spool != nil || f.blocks.Local() }
 
 // Close removes the downloaded file, if any.
 func (f *File) Close() error {

@@ -203,7 +203,20 @@ func (r *run) join(ctx context.Context) (*budget.Share, error) {
 }
 
 // memory acquires the run's required memory from the pool, in one allocation. The caller must call release.
+// If the workers do not fit into the pool, it borrows spare memory while half of that stays free, or runs fewer of them.
 func (r *run) memory(ctx context.Context) (mem *arena, release func(), err error) {
+	for o := &r.opts; o.Workers > 2; o.Workers-- {
+		needed := o.memoryNeeded(r.remote != nil)
+		if int64(needed) <= o.Pool.Budget() {
+			break
+		}
+		if !o.Pool.HasSpare(int64(needed) + o.Pool.SpareBudget()/2) {
+			continue
+		}
+		if b := o.Pool.TryExtra(needed); b != nil {
+			return &arena{free: b.Bytes()}, b.Release, nil
+		}
+	}
 	b, err := r.opts.Pool.Get(ctx, r.opts.memoryNeeded(r.remote != nil))
 	if err != nil {
 		return nil, nil, fmt.Errorf("allocate publish buffers: %w", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"strings"
 
 	"loggia/diskformat"
 	"loggia/gallery"
@@ -32,6 +33,21 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
 	}
 
+	room, err := outgoing.Room(l.o.TempDir)
+	if err != nil {
+		return nil, err
+	}
+	name := ""
+	if u, err := url.Parse(j.imp.URI); err == nil {
+		name = path.Base(u.Path)
+	}
+
+	// Verifying takes a pass of its own, and so does the manifest of an OVA.
+	readTwice := o.Checksum != "" || o.Signature != "" || strings.EqualFold(path.Ext(name), ".ova")
+	if k, ok := f.(keeper); ok && readTwice {
+		k.Keep(l.o.Workers)
+	}
+
 	passes := j.newPasses(f)
 	if o.Signature != "" {
 		err := verifySigned(f, o, func(done int64) {
@@ -45,29 +61,13 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		o.Checksum = "" // verified with the signature
 	}
 
-	room, err := outgoing.Room(l.o.TempDir)
-	if err != nil {
-		return nil, err
+	options := l.imageOptions(o, room)
+	options.Name = name
+	options.Progress = func(done, total int64) {
+		j.recordProgress(&j.unpacked, done)
+		passes.report(done, total)
 	}
-	name := ""
-	if u, err := url.Parse(j.imp.URI); err == nil {
-		name = path.Base(u.Path)
-	}
-
-	img, err := image.LoadSource(ctx, f, image.Options{
-		Name:     name,
-		Checksum: o.Checksum,
-		Member:   o.Member,
-		AsIs:     o.AsIs,
-		MaxFile:  l.o.Fetch.MaxSize(),
-		Zstd:     l.o.Zstd,
-		TempDir:  l.o.TempDir,
-		Room:     max(room, 1),
-		Progress: func(done, total int64) {
-			j.recordProgress(&j.unpacked, done)
-			passes.report(done, total)
-		},
-	})
+	img, err := image.LoadSource(ctx, f, options)
 	if err != nil {
 		return nil, err
 	}
@@ -79,6 +79,30 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		return nil, errors.Join(err, img.Close())
 	}
 	return img, nil
+}
+
+// imageOptions returns the options for unpacking within room bytes.
+func (l *Loop) imageOptions(o gallery.ImportOptions, room int64) image.Options {
+	return image.Options{
+		Checksum: o.Checksum,
+		Member:   o.Member,
+		AsIs:     o.AsIs,
+		MaxFile:  l.o.Fetch.MaxSize(),
+		Zstd:     l.o.Zstd,
+		TempDir:  l.o.TempDir,
+		Room:     max(room, 1),
+		KeepFree: outgoing.Reserve(room),
+		Workers:  l.o.Workers,
+		Spare:    l.o.Spare,
+	}
+}
+
+// workersFor returns how many workers may read the disks that were found in f.
+func (l *Loop) workersFor(f File, img *image.Image) int {
+	if k, ok := f.(keeper); img.Decompressed || ok && k.Local() {
+		return l.o.Workers
+	}
+	return remoteWorkers
 }
 
 func (j *job) checkSize(content int64) error {

@@ -34,6 +34,8 @@ var uploads = uuid.MustParse("0d5b6a3c-3c3b-4a53-8f1b-6a4d8b1f3f5e")
 func (l *Loop) once(ctx context.Context, j *job) error {
 	// The user's permissions were checked when the import was requested. From here on the node acts on its own behalf.
 	ctx = authn.With(ctx, authn.Principal{Name: "import"})
+	ctx, cancel := context.WithCancel(ctx) // ends the requests that read ahead
+	defer cancel()
 	j.live.Set(v1.ImportOpening, 0, 0)
 	if j.staged != nil {
 		return l.publishStaged(ctx, j)
@@ -81,7 +83,7 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 			Target:        j.target,
 			EncryptionSet: j.encryptionSet,
 		}
-		if err := l.publish(ctx, j, request, disk); err != nil {
+		if err := l.publish(ctx, j, request, disk, l.workersFor(file, img)); err != nil {
 			return err
 		}
 	}
@@ -96,7 +98,8 @@ func (l *Loop) publishStaged(ctx context.Context, j *job) error {
 	defer disk.Close()
 	id := l.uploadOf(string(j.imp.ID))
 	j.uploads = []gallery.UploadID{id}
-	return l.publish(ctx, j, v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target}, disk)
+	request := v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target}
+	return l.publish(ctx, j, request, disk, l.o.Workers)
 }
 
 // completion is the report of a finished import.
@@ -160,7 +163,7 @@ func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 		errNoReplica, strings.Join(slices.Compact(regions), ", "), l.o.Region)
 }
 
-func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk) error {
+func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk, workers int) error {
 	u, err := l.o.Uploads.Open(ctx, r)
 	if err != nil || u.State == string(gallery.UploadCompleted) {
 		return err
@@ -168,7 +171,7 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 	if u, err = l.o.Uploads.Take(ctx, r); err != nil || u.State == string(gallery.UploadCompleted) {
 		return err
 	}
-	options := publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: 2}
+	options := publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: workers}
 	options.Progress = func(p publish.Progress) { j.live.Set(v1.ImportStoring, p.AllocatedRead, p.Allocated) }
 	res, err := publish.Run(ctx, remote{l.o.Uploads, r.ID, j.retryTimeout}, disk, options)
 	if errors.Is(err, gallery.ErrQuota) {

@@ -49,6 +49,15 @@ type Fetched interface {
 	Identity() string
 }
 
+// keeper is a Fetched that can keep a copy on the node's disk, like outgoing.Blocks.
+type keeper interface {
+	Keep(ahead int)
+	Local() bool
+}
+
+// remoteWorkers read a source that is not on the node's disk. More would evict each other's blocks from its cache.
+const remoteWorkers = 2
+
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -61,7 +70,9 @@ type Options struct {
 	Pages   *pages.Store
 	// Disk opens a stored disk of any domain for random access.
 	Disk    func(ctx context.Context, id gallery.DiskID) (File, error)
-	Pool    *buffer.Pool // for publishing
+	Pool    *buffer.Pool  // for publishing
+	Spare   *buffer.Spare // for unpacking on several cores; nil has none
+	Workers int           // the most for one import; at least remoteWorkers
 	Zstd    diskformat.Decompressor
 	TempDir string
 	Log     *slog.Logger
@@ -86,6 +97,10 @@ type Loop struct {
 }
 
 func New(o Options) *Loop {
+	o.Workers = max(o.Workers, remoteWorkers)
+	if o.Spare == nil {
+		o.Spare = buffer.NewSpare(0)
+	}
 	return &Loop{
 		o:         o,
 		running:   map[gallery.ImportID]context.CancelFunc{},

@@ -82,16 +82,9 @@ func (s *Streams) Ingest(ctx context.Context, template v1.UploadRequest, o galle
 	defer cancel(nil)
 	received := &decodeGate{ctx: ctx, body: body, limiter: s.decoding}
 	defer received.release()
-	img, err := image.LoadStream(ctx, received, image.Options{
-		Checksum: o.Checksum,
-		Member:   o.Member,
-		AsIs:     o.AsIs,
-		MaxFile:  s.l.o.Fetch.MaxSize(),
-		Zstd:     s.l.o.Zstd,
-		TempDir:  s.l.o.TempDir,
-		Room:     room,
-		Progress: s.watchSpace(cancel),
-	})
+	options := s.l.imageOptions(o, room)
+	options.Progress = s.watchSpace(cancel)
+	img, err := image.LoadStream(ctx, received, options)
 	if err != nil {
 		return nil, streamError(cmp.Or(context.Cause(ctx), err))
 	}
@@ -141,7 +134,7 @@ func (s *Streams) store(ctx context.Context, request v1.UploadRequest, disk imag
 	j := &job{retryTimeout: &backoff.ProgressTimeout{Limit: streamRetryLimit}}
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 10 * time.Second}, nil)
 	for {
-		err := s.l.publish(ctx, j, request, disk)
+		err := s.l.publish(ctx, j, request, disk, s.l.o.Workers)
 		if err == nil {
 			return s.l.o.Uploads.Open(ctx, request) // it is complete, so this only reads it
 		}
