@@ -38,6 +38,7 @@ type Disk struct {
 	failedStores sync.Map // v1.Links.Store -> time.Time of its last failure
 
 	announced atomic.Bool // the user has been told that requests are retried
+	fellBack  atomic.Bool // the user has been told of another region
 }
 
 // Disk returns a disk of a version; lun is -1 for the OS disk.
@@ -172,6 +173,7 @@ func (t *tree) open(node int64) error {
 	if err != nil {
 		return err
 	}
+	t.d.noteFallback(t.ctx, node)
 	t.Close()
 	t.node = node
 	t.body, t.in = body, wire.NewReader(body, t.buf)
@@ -280,6 +282,7 @@ func (d *Disk) fetch(ctx context.Context, node int64, slot inflight.Slot, body [
 		return err
 	}
 	defer answer.Close()
+	d.noteFallback(ctx, node)
 	buf := d.buffer()
 	defer d.buffers.Put(buf)
 	in := wire.NewReader(answer, *buf)
