@@ -162,7 +162,8 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Secrets:  recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip},
 	}
 	p.arm = azure.Options{
-		TemplateMemory: azure.NewTemplateMemory(),
+		TemplateMemory: azure.NewTemplateMemory(n.limits),
+		TemplateBodies: n.limits.TemplateBodies,
 		Services:       p.services.ForARM(),
 		Access:         p.rights.Access,
 		Verifier:       p.rights.Access,

@@ -28,6 +28,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/longpoll"
 	"loggia/internal/outgoing"
+	"loggia/internal/sendqueue"
 	"loggia/internal/steady"
 	"loggia/node/apitable"
 	"loggia/node/consoleview"
@@ -65,7 +66,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
 
-	server := fileserver.NewServer(n.logger("files"))
+	server := fileserver.NewServer(n.limits, n.logger("files"))
 	health := status.Health(p.board)
 	catalog := feeds.New(feeds.Options{
 		Region:        n.id.Region,
@@ -114,7 +115,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 				API:      mux,
 				Log:      log,
 			}),
-			Chunks: chunks.New(r.uploads, r.reader, log),
+			Chunks: chunks.New(r.uploads, r.reader, n.limits.Responses, log),
 			Files: fileserver.New(fileserver.Options{
 				Service: p.services.Downloads,
 				Server:  server,
@@ -242,6 +243,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 }
 
 func connContext(ctx context.Context, c net.Conn) context.Context {
+	ctx = sendqueue.WithSocket(ctx, port.Socket(c))
 	return longpoll.ConnContext(port.PeerContext(withCrowding(ctx, c), c), c)
 }
 

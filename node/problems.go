@@ -26,6 +26,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 		Local: []health.Source{
 			n.progress,
 			openFiles{n},
+			diskCacheHealth{n, p.region.cache},
 			&n.files,
 			&n.dispute,
 			heldState{n},

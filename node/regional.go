@@ -19,6 +19,7 @@ import (
 	"loggia/node/controller/scrub"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/deltas"
+	"loggia/node/data/diskcache"
 	"loggia/node/data/download"
 	"loggia/node/data/keyring"
 	"loggia/node/data/pages"
@@ -51,6 +52,7 @@ type regional struct {
 	finder  *replication.Finder
 
 	uploads *upload.Uploads
+	cache   *diskcache.Cache
 	reader  *download.Reader
 	pages   *pages.Store
 
@@ -110,6 +112,7 @@ func (r *regional) loops() map[string]func(context.Context) error {
 		"steering":        r.limiter.Run,
 		"idle uploads":    r.uploads.WatchIdle,
 		"page uploads":    r.pages.Run,
+		"disk cache":      r.cache.Run,
 		"catalogs":        r.catalogs.Run,
 		"collection":      r.collector.Run,
 		"checks":          r.checker.Run,
@@ -249,21 +252,24 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 		Log:      n.logger("uploads"),
 	})
 
+	r.cache = n.newDiskCache()
 	r.reader = download.New(download.Options{
-		Region:     n.id.Region,
-		State:      n.machine,
-		Reads:      n.reads,
-		Rights:     rights,
-		Versions:   galleries,
-		Stores:     r.manager,
-		Repos:      r.repos,
-		Damage:     r.damage,
-		Fallbacks:  r.finder,
-		Seeds:      r.seeds,
-		Deltas:     r.deltas,
-		Serve:      r.serving,
-		CacheBytes: n.limits.ReadCache,
+		Region:    n.id.Region,
+		State:     n.machine,
+		Reads:     n.reads,
+		Rights:    rights,
+		Versions:  galleries,
+		Stores:    r.manager,
+		Repos:     r.repos,
+		Damage:    r.damage,
+		Fallbacks: r.finder,
+		Seeds:     r.seeds,
+		Deltas:    r.deltas,
+		Serve:     r.serving,
+		Limits:    n.limits,
+		DiskCache: r.cache,
 	})
+	n.life.onStop("downloads", r.reader.Close)
 
 	r.pages = &pages.Store{
 		Dir:    n.dir.Pages(),

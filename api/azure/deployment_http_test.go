@@ -19,6 +19,7 @@ import (
 	"loggia/api/azure"
 	"loggia/api/azure/template"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 	"loggia/internal/steady"
 )
 
@@ -103,7 +104,7 @@ func TestSlowReadersStayWithinTheBudget(t *testing.T) {
 		w.deploy(body, "Succeeded")
 		for _, call := range [][3]string{{"GET", deploymentID}, {"GET", strings.TrimSuffix(deploymentID, "/d")},
 			{"POST", deploymentID + "/exportTemplate"}, {"POST", deploymentID + "/validate", body}} {
-			memory := azure.NewTemplateMemory()
+			memory := azure.NewTemplateMemory(budget.UsualNode())
 			h, _ := w.serveAs(memory)
 			writing, stop := w.stall(h, 3, func(io.Reader) *http.Request { return httpRequest(call[0], call[1], strings.NewReader(call[2])) })
 			if held := memory.Held(); writing != 3 || held < 3*size || held > 4*size {

@@ -11,11 +11,10 @@ import (
 	"loggia/api/azure/template"
 	"loggia/api/respond"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 )
 
 const (
-	templateMemory = 320 << 20 // of a node, for all requests and runs together
-	bodyMemory     = 64 << 20  // of a node, for request bodies
 	// decodedSizeFactor bounds the memory of a decoded JSON document, as a multiple of its text.
 	decodedSizeFactor = 48
 	memoryStep        = 256 << 10 // the least by which a reservation grows
@@ -24,7 +23,9 @@ const (
 )
 
 // NewTemplateMemory returns the memory budget for evaluating templates and reading deployments. A node has one.
-func NewTemplateMemory() *admission.Limiter { return newMemoryBudget(templateMemory) }
+func NewTemplateMemory(limits budget.Node) *admission.Limiter {
+	return newMemoryBudget(limits.Templates)
+}
 
 func newMemoryBudget(bytes int64) *admission.Limiter {
 	return admission.New(admission.Options{Capacity: bytes, Headroom: true, MaxWait: maxMemoryWait, StallTimeout: stallTimeout})

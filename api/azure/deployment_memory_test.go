@@ -15,12 +15,13 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/steady"
 )
 
 func TestWaitingDeploymentsShareOneBudget(t *testing.T) {
 	deploymentTest(t, func(w *workflow) {
-		memory := azure.NewTemplateMemory()
+		memory := azure.NewTemplateMemory(budget.UsualNode())
 		w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(),
 			Clock: steady.System{}, TemplateMemory: memory})
 		body := w.deployment("Incremental", `{variables: {v: "[length(map(range(0,30),lambda('i',padLeft(1,4000000))))]"},

@@ -25,6 +25,7 @@ import (
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 	"loggia/internal/steady"
 )
 
@@ -49,6 +50,8 @@ type Options struct {
 	Record func(gallery.Event)
 	// TemplateMemory is shared by the handler and the registry of a node. Without it, each has its own budget.
 	TemplateMemory *admission.Limiter
+	// TemplateBodies is the memory for large request bodies, in bytes. 0 means that of budget.UsualNode.
+	TemplateBodies int64
 }
 
 // Handler serves the ARM API, at the paths for which Owns is true.
@@ -56,9 +59,9 @@ func Handler(o Options) http.Handler { return newHandler(o) }
 
 func newHandler(o Options) *handler {
 	if o.TemplateMemory == nil {
-		o.TemplateMemory = NewTemplateMemory()
+		o.TemplateMemory = NewTemplateMemory(budget.UsualNode())
 	}
-	h := &handler{o: o, bodyMemory: newMemoryBudget(bodyMemory)}
+	h := &handler{o: o, bodyMemory: newMemoryBudget(cmp.Or(o.TemplateBodies, budget.UsualNode().TemplateBodies))}
 	h.router = newRouter(h.routes())
 	return h
 }

@@ -8,13 +8,11 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
-	"time"
 
 	"loggia/api/audit"
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/admission"
 	"loggia/internal/digest"
 	"loggia/internal/failure"
 	"loggia/transfer/chunk"
@@ -23,10 +21,9 @@ import (
 	"loggia/transfer/wire"
 )
 
-func New(u Uploads, d Disks, log *slog.Logger) *Handler {
-	h := &Handler{u: u, d: d, log: log}
-	h.admittedFrames, h.admittedPresign = h.admit(h.frames), h.admit(h.presign)
-	return h
+// New returns a handler that serves up to the given number of responses with image data at once.
+func New(u Uploads, d Disks, responses int, log *slog.Logger) *Handler {
+	return &Handler{u: u, d: d, log: log, frameQueue: newReadQueue(responses), presignQueue: newReadQueue(responses)}
 }
 
 // Handler serves the /v1 routes that upload and download disk content.
@@ -35,14 +32,18 @@ type Handler struct {
 	d   Disks
 	log *slog.Logger
 
-	admittedFrames, admittedPresign http.HandlerFunc
+	frameQueue, presignQueue *readQueue
 }
 
 // ReadFrames serves POST .../{v}/disks/{lun}/frames.
-func (h *Handler) ReadFrames(w http.ResponseWriter, r *http.Request) { h.admittedFrames(w, r) }
+func (h *Handler) ReadFrames(w http.ResponseWriter, r *http.Request) {
+	h.admit(h.frameQueue, h.frames, w, r)
+}
 
 // PresignFrames serves POST .../{v}/disks/{lun}/links.
-func (h *Handler) PresignFrames(w http.ResponseWriter, r *http.Request) { h.admittedPresign(w, r) }
+func (h *Handler) PresignFrames(w http.ResponseWriter, r *http.Request) {
+	h.admit(h.presignQueue, h.presign, w, r)
+}
 
 func (h *Handler) reply(w http.ResponseWriter, r *http.Request, u v1.Upload, err error) {
 	if err != nil {
@@ -166,7 +167,7 @@ func (h *Handler) ListUploadedSpans(w http.ResponseWriter, r *http.Request) {
 // stream responds with the wire records that fill writes. If fill fails before the first record is sent, the client
 // gets an HTTP error response. A later failure ends the stream with an error record.
 func (h *Handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire.Writer) error) {
-	late := &lateWriter{w: w, out: respond.Stream(w)}
+	late := &lateWriter{w: w, out: respond.Download(r.Context(), w, h.frameQueue.slots.Held())}
 	out := wire.NewWriter(late)
 	err := fill(out)
 	if err == nil {
@@ -301,36 +302,5 @@ func readAsks(body io.Reader) ([]Ask, error) {
 		default:
 			return nil, fmt.Errorf("unexpected %s record; expected a span or its chunks", rec.Kind)
 		}
-	}
-}
-
-// readLimits are the admission limits of each route that reads image data. A queued request costs only its connection,
-// because its body is not read yet. MaxWait is below the 1 minute of silence after which clients time out.
-var readLimits = admission.Options{
-	Capacity:     192,
-	Headroom:     true,
-	MaxQueued:    1024,
-	MaxWait:      30 * time.Second,
-	StallTimeout: admission.StallTimeout,
-}
-
-// admit wraps a handler in its own admission queue.
-func (h *Handler) admit(next http.HandlerFunc) http.HandlerFunc {
-	slots := admission.New(readLimits)
-	return func(w http.ResponseWriter, r *http.Request) {
-		w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
-		slot, err := slots.Acquire(r.Context(), admission.RequestFor(r.Context(), 1))
-		if err != nil {
-			w.Header().Set("Retry-After", "2")
-			w.Header().Set("Connection", "close") // idle connections cost memory too
-			respond.Error(h.log, w, r, &gallery.Error{
-				Kind:    gallery.ErrLimit,
-				Op:      "read disk",
-				Message: "the node has too many readers; retry in 2 seconds",
-			})
-			return
-		}
-		defer slot.Release()
-		next(w, r)
 	}
 }

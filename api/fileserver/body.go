@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"sync"
 	"time"
 
 	"loggia/api/respond"
@@ -55,7 +54,7 @@ func (w *bodyWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // ReadFrom implements io.ReaderFrom. http.ServeContent ignores its results.
 func (w *bodyWriter) ReadFrom(io.Reader) (int64, error) {
-	out := &smallWrites{next: respond.Stream(w)}
+	out := respond.Download(w.download.request.Context(), w, w.download.server.downloads.Held())
 	var err error
 	switch w.encoding {
 	case "zstd":
@@ -68,86 +67,39 @@ func (w *bodyWriter) ReadFrom(io.Reader) (int64, error) {
 			err = w.sendPlain(out, length)
 		}
 	}
-	return out.sent, err
+	return 0, err
+}
+
+func (w *bodyWriter) readPlain(p []byte, off int64) (int, []Frame, error) {
+	return ReadPlain(w.file, p, off)
 }
 
 func (w *bodyWriter) sendPlain(out io.Writer, length int64) error {
-	read := func(p []byte, off int64) (int, []Frame, error) { return ReadPlain(w.file, p, off) }
-	return w.sendBlocks(length, read, func(b *block) error {
+	return w.sendBlocks(length, w.readPlain, func(b *block) error {
 		_, err := out.Write(b.buffer[:b.length])
 		return err
 	})
 }
 
-// block is a buffer and the results of a FrameReader.
-type block struct {
-	buffer []byte
-	length int
-	frames []Frame
-	err    error
-}
-
-// sendBlocks reads length bytes in blocks. For each block, it checks that the caller still has access and then calls
-// send. If the buffer budget allows it, the next block is read while the current one is sent.
+// sendBlocks reads length bytes in blocks. For each block, it checks that the caller still has access and then calls send.
 func (w *bodyWriter) sendBlocks(length int64, read FrameReader, send func(*block) error) error {
 	s := w.download.server
 	off, err := w.file.Seek(0, io.SeekCurrent)
-	end := off + length
-	load := func(b *block, off int64) {
-		limit := s.bufferSize()
-		size := min(limit, end-off)
-		if held := int64(cap(b.buffer)); held < size || held > limit {
-			b.buffer = make([]byte, size)
-		}
-		b.length, b.frames, b.err = read(b.buffer[:size], off)
-	}
-
-	var reading sync.WaitGroup
-	defer reading.Wait()
+	q := &blockQueue{download: w.download, read: read, compress: w.encoding == "zstd", off: off, end: off + length}
+	defer q.discard()
 	defer s.convoys.leave(w)
-	current := new(block)
-	next := new(block)
 
-	for ahead := false; off < end && err == nil; {
+	for q.off < q.end && err == nil {
 		began := time.Now()
-		reading.Wait()
-		if ahead {
-			current, next = next, current
-		} else {
-			load(current, off)
-		}
-		w.readErr = cmp.Or(w.download.check(), current.err)
+		b := q.next()
+		w.readErr = cmp.Or(w.download.check(), b.err)
 		if w.readErr != nil {
 			return w.readErr
 		}
-
-		off += int64(current.length)
-		ahead = off < end && 2*maxBuffer*s.downloads.Held() <= bufferBudget
-		if ahead {
-			reading.Go(func() { load(next, off) })
-		} else {
-			next.buffer = nil
-		}
-
-		if err = send(current); s.convoys.advance(w, off) && off < end {
+		q.readAhead()
+		if err = send(b); s.convoys.advance(w, q.off) && q.off < q.end {
 			time.Sleep(min(time.Since(began)/pauseShare, maxPause))
 		}
 	}
 	return err
-}
-
-// smallWrites splits large writes, because each write has its own deadline.
-type smallWrites struct {
-	next io.Writer
-	sent int64
-}
-
-func (w *smallWrites) Write(p []byte) (done int, err error) {
-	for done < len(p) && err == nil {
-		var n int
-		n, err = w.next.Write(p[done:min(len(p), done+minBuffer)])
-		done = done + n
-		w.sent = w.sent + int64(n)
-	}
-	return done, err
 }

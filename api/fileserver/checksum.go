@@ -46,7 +46,8 @@ func (d *Download) Checksum(algorithm crypto.Hash) ([]byte, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	buffer := make([]byte, min(s.bufferSize(), f.Size-c.hashed))
+	size, _ := d.share()
+	buffer := make([]byte, min(size, f.Size-c.hashed))
 	for c.hashed < f.Size {
 		if err := d.check(); err != nil {
 			return nil, err

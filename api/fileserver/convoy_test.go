@@ -28,7 +28,7 @@ func (f *blankFile) source(size int64) Source {
 	}}
 }
 
-// pacedClient discards the body, and takes a fixed time for each write of minBuffer bytes.
+// pacedClient discards the body, and takes a fixed time for each write of usualBlock bytes.
 type pacedClient struct {
 	*httptest.ResponseRecorder
 	delay time.Duration
@@ -41,7 +41,7 @@ func (c pacedClient) Write(p []byte) (int, error) {
 
 func TestConvoyWaitsOnlyForClientsThatCanKeepUp(t *testing.T) {
 	const size, delay = 1 << 30, time.Millisecond
-	const alone = size / minBuffer * delay
+	const alone = size / usualBlock * delay
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for name, c := range map[string]struct {
 		start, delay time.Duration // of the last client
@@ -84,7 +84,7 @@ func TestBlockReadAheadIsNotSentAfterAccessEnds(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var file blankFile
 		var revoked atomic.Bool
-		source := file.source(4 * maxBuffer)
+		source := file.source(4 * maxBlock)
 		source.Check = func() error {
 			if revoked.Load() {
 				return gallery.ErrForbidden
@@ -99,7 +99,7 @@ func TestBlockReadAheadIsNotSentAfterAccessEnds(t *testing.T) {
 		}()
 		began := time.Now()
 		defer func() {
-			if writes := time.Since(began) / time.Second; recover() == nil || writes != maxBuffer/minBuffer {
+			if writes := time.Since(began) / time.Second; recover() == nil || writes != maxBlock/usualBlock {
 				t.Errorf("%d writes, want an abort after one block", writes)
 			}
 		}()

@@ -1,6 +1,9 @@
 package fileserver
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
 	"io"
 	"net/http"
 	"slices"
@@ -20,7 +23,8 @@ type Frame struct {
 }
 
 // FrameReader reads a block of at least 1 byte at off into p. Parts that it lists, in ascending order, are
-// compressed. All other bytes are plain. n exceeds len(p) only if the block ends with such a part.
+// compressed. All other bytes are plain. n exceeds len(p) only if the block ends with such a part, which may use
+// the spare capacity of p.
 type FrameReader func(p []byte, off int64) (n int, frames []Frame, err error)
 
 // ReadPlain fills p and lists no frames. It serves the parts of a file that are not stored.
@@ -70,23 +74,37 @@ func acceptedCodings(header string) (codings []string) {
 	return codings
 }
 
+// compress turns the plain parts of a block into frames, in place, so that a slow client holds no further memory. Parts
+// that do not shrink stay plain.
+func (s *Server) compress(b *block) {
+	scratch := <-s.encoding
+	defer func() { s.encoding <- scratch }()
+	var frames []Frame
+	done := b.skip
+	compressTo := func(end int) {
+		for ; done < end; done += maxFrame {
+			plain := b.buffer[done:min(end, done+maxFrame)]
+			scratch = s.encoder.AppendZstd(scratch[:0], plain)
+			if len(scratch) <= len(plain) {
+				frames = append(frames, Frame{Offset: done, Length: len(plain), Stored: copy(plain, scratch)})
+			}
+		}
+	}
+	for _, f := range b.frames {
+		compressTo(f.Offset)
+		frames = append(frames, f)
+		done = f.Offset + f.Length
+	}
+	compressTo(b.length)
+	b.frames = frames
+}
+
 // sendZstd writes the whole file as a sequence of zstd frames.
 func (w *bodyWriter) sendZstd(out io.Writer) error {
-	d := w.download
-	var scratch []byte
-	compress := func(plain []byte) (err error) {
-		for len(plain) > 0 && err == nil {
-			n := min(len(plain), maxFrame)
-			scratch = d.server.encoder.AppendZstd(scratch[:0], plain[:n])
-			plain = plain[n:]
-			_, err = out.Write(scratch)
-		}
-		return err
-	}
-	return w.sendBlocks(d.Size, d.ReadFrames, func(b *block) error {
-		done := 0
+	return w.sendBlocks(w.download.Size, w.download.ReadFrames, func(b *block) error {
+		done := b.skip
 		for _, f := range b.frames {
-			if err := compress(b.buffer[done:f.Offset]); err != nil {
+			if err := writeRawFrames(out, b.buffer[done:f.Offset]); err != nil {
 				return err
 			}
 			if _, err := out.Write(b.buffer[f.Offset:][:f.Stored]); err != nil {
@@ -97,14 +115,48 @@ func (w *bodyWriter) sendZstd(out io.Writer) error {
 		if done == b.length {
 			return nil
 		}
-		return compress(b.buffer[done:b.length])
+		return writeRawFrames(out, b.buffer[done:b.length])
 	})
 }
 
-func (w *bodyWriter) sendGzip(out io.Writer) error {
-	compressed := codec.NewGzipWriter(out)
-	if err := w.sendPlain(compressed, w.download.Size); err != nil {
-		return err
+// writeRawFrames writes bytes as zstd frames of one raw block each (RFC 8878, section 3.1.1).
+func writeRawFrames(out io.Writer, plain []byte) error {
+	const maxRawBlock = 128 << 10
+	for part := range slices.Chunk(plain, maxRawBlock) {
+		header := []byte{0x28, 0xB5, 0x2F, 0xFD, 0xA0} // the magic number; a single segment with a size of 4 bytes
+		header = binary.LittleEndian.AppendUint32(header, uint32(len(part)))
+		header = binary.LittleEndian.AppendUint32(header, uint32(len(part))<<3|1) // the last block, in 3 bytes
+		if _, err := out.Write(header[:len(header)-1]); err != nil {
+			return err
+		}
+		if _, err := out.Write(part); err != nil {
+			return err
+		}
 	}
-	return compressed.Close()
+	return nil
+}
+
+// sendGzip compresses each piece before it writes it, so that a slow client holds no compressor.
+func (w *bodyWriter) sendGzip(out io.Writer) error {
+	s := w.download.server
+	var packed bytes.Buffer
+	compressor := codec.NewGzipWriter(&packed)
+	err := w.sendBlocks(w.download.Size, w.readPlain, func(b *block) (err error) {
+		for piece := range slices.Chunk(b.buffer[:b.length], max(ownBlock/2, b.length/8)) {
+			scratch := <-s.encoding
+			_, err = compressor.Write(piece)
+			s.encoding <- scratch
+			if err == nil {
+				_, err = packed.WriteTo(out)
+			}
+			if err != nil {
+				break
+			}
+		}
+		return err
+	})
+	if err = cmp.Or(err, compressor.Close()); err == nil {
+		_, err = packed.WriteTo(out)
+	}
+	return err
 }

@@ -24,7 +24,7 @@ func compressible(content []byte, gzip bool) Source {
 }
 
 func TestContentEncoding(t *testing.T) {
-	content := bytes.Repeat([]byte("0123456789"), maxBuffer/8)
+	content := bytes.Repeat([]byte("0123456789"), maxBlock/8)
 	for _, c := range []struct {
 		method, agent, accept, ranges, want string
 		gzip                                bool
@@ -90,7 +90,7 @@ func TestCompressedResponseIsRevalidatedByItsWeakETag(t *testing.T) {
 // A sequence of zstd frames is valid after any frame, so only the aborted connection shows that bytes are missing.
 func TestCompressedDownloadIsAbortedWhenAccessEnds(t *testing.T) {
 	for _, coding := range []string{"zstd", "gzip"} {
-		source, checks := compressible(make([]byte, 2*maxBuffer), true), 0
+		source, checks := compressible(make([]byte, 2*maxBlock), true), 0
 		source.Check = func() error {
 			if checks++; checks == 3 {
 				return gallery.ErrForbidden

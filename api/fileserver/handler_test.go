@@ -137,10 +137,10 @@ func TestLostAccessEndsARunningDownload(t *testing.T) {
 		"creator deleted": func(n *node) { n.creatorErr = &gallery.Error{Kind: gallery.ErrForbidden} },
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := newNode(bytes.Repeat([]byte{1}, 2*maxBuffer))
+			n := newNode(bytes.Repeat([]byte{1}, 2*maxBlock))
 			u, w := n.createURL(t), slowClient{httptest.NewRecorder(), func() { lose(n) }}
 			defer func() {
-				if p := recover(); p != http.ErrAbortHandler || w.Body.Len() != maxBuffer {
+				if p := recover(); p != http.ErrAbortHandler || w.Body.Len() != maxBlock {
 					t.Errorf("sent %d of %d bytes, and ended with %v", w.Body.Len(), len(n.content), p)
 				}
 				if w := n.request("GET", u.URL); w.Code != 403 {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"runtime"
 	"strings"
 	"time"
 
@@ -19,27 +18,22 @@ import (
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 	"loggia/internal/failure"
+	"loggia/internal/tally"
+	"loggia/transfer/buffer"
 	"loggia/transfer/codec"
 )
 
-// Downloads divide bufferBudget among themselves, within these bounds. Larger reads need fewer store requests.
-const (
-	bufferBudget = 32 << 20
-	minBuffer    = 256 << 10
-	maxBuffer    = 4 << 20
-)
-
-// maxEncoders limits the cores that compress responses.
-const maxEncoders = 8
-
-// DownloadLimits are the limits of one node's file downloads.
-var DownloadLimits = admission.Options{
-	Capacity:     256,
-	Headroom:     true,
-	MaxQueued:    1024,
-	MaxWait:      30 * time.Second,
-	StallTimeout: admission.StallTimeout,
+// SlotLimits returns the admission rules for the given number of open downloads.
+func SlotLimits(capacity int) admission.Options {
+	return admission.Options{
+		Capacity:     int64(max(1, capacity)),
+		Headroom:     true,
+		MaxQueued:    1024,
+		MaxWait:      30 * time.Second,
+		StallTimeout: admission.StallTimeout,
+	}
 }
 
 // anonymousShare is the part of the download slots that requests without credentials can hold together, in percent.
@@ -95,23 +89,33 @@ type Server struct {
 	downloads, anonymous, hashing *admission.Limiter
 	checksums                     *lru.Cache[checksumKey, *checksum]
 	encoder                       *codec.Encoder
+	encoding                      chan []byte // the scratch space of each idle encoder
 	convoys                       convoys
+	limits                        budget.Node
+	blocks                        *buffer.Pool
+	open                          tally.Counts // downloads by tenant
 }
 
-func NewServer(log *slog.Logger) *Server {
-	checksums, _ := lru.New[checksumKey, *checksum](maxChecksums)                     // fails only for a size below 1
-	encoder, _ := codec.NewEncoder(min(runtime.GOMAXPROCS(0), maxEncoders), maxFrame) // fails only for sizes out of range
-	anonymous := DownloadLimits
-	anonymous.Capacity = max(1, anonymous.Capacity*anonymousShare/100)
-	return &Server{
+// NewServer returns a server that stays within a node's limits.
+func NewServer(limits budget.Node, log *slog.Logger) *Server {
+	checksums, _ := lru.New[checksumKey, *checksum](maxChecksums) // fails only for a size below 1
+	encoder, _ := codec.NewEncoder(limits.FileEncoders, maxFrame) // fails only for sizes out of range
+	s := &Server{
 		log:       log,
+		limits:    limits,
 		checksums: checksums,
 		encoder:   encoder,
-		downloads: admission.New(DownloadLimits),
-		anonymous: admission.New(anonymous),
+		encoding:  make(chan []byte, limits.FileEncoders),
+		blocks:    buffer.NewSpare(0).NewClientPool(limits.FileBlocks),
+		downloads: admission.New(SlotLimits(limits.Downloads)),
+		anonymous: admission.New(SlotLimits(limits.Downloads * anonymousShare / 100)),
 		hashing:   admission.New(admission.Options{Capacity: maxHashing}),
 		convoys:   convoys{offsets: map[convoyKey]map[*bodyWriter]int64{}},
 	}
+	for range limits.FileEncoders {
+		s.encoding <- nil
+	}
+	return s
 }
 
 // Download is an admitted request for a file. The handler may rename the File or replace it by a view of it.
@@ -121,7 +125,9 @@ type Download struct {
 	request *http.Request
 	server  *Server
 	source  Source
+	owner   admission.Owner
 	slots   []*admission.Slot
+	opened  bool
 }
 
 // Open waits for a download slot, checks the caller's access again, opens the file and records the download in the
@@ -146,12 +152,11 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 		owner = admission.Owner{Tenant: string(source.Tenant), User: source.ID}
 	}
 
-	d := &Download{server: s, source: source}
+	d := &Download{server: s, source: source, owner: owner}
 	d.Writer, d.request = respond.Watch(w, r.WithContext(ctx), owner)
 	ctx = d.request.Context()
-	opened := false
 	defer func() {
-		if !opened {
+		if !d.opened {
 			d.Close()
 		}
 	}()
@@ -179,12 +184,17 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "private, no-cache")
 	d.File = file
-	opened = true
+	d.opened = true
+	s.open.Add(owner.Tenant, 1)
 	return d, nil
 }
 
 // Close releases the download's slots.
 func (d *Download) Close() {
+	if d.opened {
+		d.opened = false
+		d.server.open.Add(d.owner.Tenant, -1)
+	}
 	for _, slot := range d.slots {
 		slot.Release()
 	}
@@ -238,13 +248,4 @@ func asReadFailure(err error) error {
 		return err
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the disk cannot be read", Err: failure.Brief(err)}
-}
-
-func (s *Server) bufferSize() int64 {
-	size := int64(maxBuffer)
-	downloads := s.downloads.Held()
-	for size > minBuffer && size*downloads > bufferBudget {
-		size /= 2
-	}
-	return size
 }

@@ -17,6 +17,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 	"loggia/testing/harness/bubble"
 )
 
@@ -26,7 +27,7 @@ func sourceOf(tenant gallery.TenantID, content []byte) Source {
 	}}
 }
 
-func newServer() *Server { return NewServer(slog.New(slog.DiscardHandler)) }
+func newServer() *Server { return NewServer(budget.UsualNode(), slog.New(slog.DiscardHandler)) }
 
 func get() *http.Request { return httptest.NewRequest("GET", "/", nil) }
 
@@ -55,7 +56,7 @@ func TestRanges(t *testing.T) {
 }
 
 func TestSHA256ResumesAfterAFailure(t *testing.T) {
-	content, server, checks := bytes.Repeat([]byte("abc"), maxBuffer), newServer(), 0
+	content, server, checks := bytes.Repeat([]byte("abc"), maxBlock), newServer(), 0
 	source := sourceOf("a", content)
 	source.Check = func() error {
 		if checks++; checks == 3 {
@@ -102,7 +103,7 @@ func TestStalledDownloadsKeepNobodyOut(t *testing.T) {
 		server := newServer()
 		ctx, stop := context.WithCancel(t.Context())
 		var stalled sync.WaitGroup
-		for range 228 { // all that one tenant gets
+		for range 1821 { // all that one tenant gets
 			expired, expire := context.WithCancel(ctx)
 			stalled.Go(func() {
 				_ = send(server, stalledClient{httptest.NewRecorder(), expired, expire}, get(), sourceOf("a", []byte("x")))
@@ -137,7 +138,7 @@ func TestAnonymousReadersLeaveSlots(t *testing.T) {
 		}
 		a, b := fill("a", true), fill("b", true)
 		all := a + b + fill("c", true) + fill("d", true) + fill("e", true)
-		if own := fill("a", false); a != 171 || b < 16 || all != 192 || own < 50 {
+		if own := fill("a", false); a != 1366 || b < 128 || all != 1536 || own < 400 {
 			t.Errorf("anonymous readers hold %d slots, %d of tenant a and %d of b; a itself gets %d", all, a, b, own)
 		}
 	})

@@ -84,9 +84,12 @@ type PageBlobs struct {
 	spooled, bodiless *admission.Limiter
 }
 
+// bodilessRequests limits the concurrent requests that carry no pages.
+const bodilessRequests = 256
+
 // Handler serves uploads and forwards requests for other nodes. It leaves the rest to downloads.
 func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
-	b.spooled, b.bodiless = admission.New(spoolLimits), admission.New(fileserver.DownloadLimits)
+	b.spooled, b.bodiless = admission.New(spoolLimits), admission.New(fileserver.SlotLimits(bodilessRequests))
 	buffers := admission.Options{Capacity: bufferedWrites}
 	local := admission.New(buffers)
 	forwarded := admission.New(buffers)

@@ -14,6 +14,7 @@ import (
 
 	"loggia/api/fileserver"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/node/nodetest"
 )
 
@@ -74,7 +75,7 @@ func sourceOf(f fileserver.File) fileserver.Source {
 	return fileserver.Source{Check: func() error { return nil }, Open: func(context.Context) (fileserver.File, error) { return f, nil }}
 }
 
-var server = fileserver.NewServer(slog.New(slog.DiscardHandler))
+var server = fileserver.NewServer(budget.UsualNode(), slog.New(slog.DiscardHandler))
 
 func (s *shelf) Resolve(_ context.Context, got gallery.SnapshotRef, access gallery.AccessID, raw bool) (fileserver.Source, error) {
 	if s.err != nil {

@@ -3,6 +3,8 @@ package port
 import (
 	"net"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -15,6 +17,11 @@ const (
 
 var batchBuffers = sync.Pool{New: func() any { return new([batchBytes + 2*fullRecord]byte) }}
 
+// maxBatches limits the buffers in use. A slow client holds one while its write blocks, so a crowd is sent without them.
+const maxBatches = 128
+
+var batchesInUse atomic.Int64
+
 // batchingConn lies below TLS and joins the records of a bulk response into few system calls. HTTP/2 needs it: a DATA
 // frame of 16 KiB and its header make one full record and one of 9 bytes, and each would become a TCP segment.
 //
@@ -22,7 +29,8 @@ var batchBuffers = sync.Pool{New: func() any { return new([batchBytes + 2*fullRe
 // later Write returns the error.
 type batchingConn struct {
 	net.Conn
-	crowded bool // see Crowded
+	crowded bool         // see Crowded
+	socket  syscall.Conn // see Socket
 
 	// lock is a channel because it is held during writes, and waiting for a sync.Mutex stops synctest's virtual clock.
 	lock      chan struct{}
@@ -53,7 +61,7 @@ func (c *batchingConn) Write(p []byte) (int, error) {
 	full := len(p) > fullRecord
 	hold := c.enabled && (full || c.afterFull) && len(p) <= 2*fullRecord
 	c.afterFull = full
-	if !hold {
+	if !hold || c.buffer == nil && batchesInUse.Load() >= maxBatches {
 		c.flush()
 		if c.err != nil {
 			return 0, c.err
@@ -62,6 +70,7 @@ func (c *batchingConn) Write(p []byte) (int, error) {
 	}
 
 	if c.buffer == nil {
+		batchesInUse.Add(1)
 		c.buffer = batchBuffers.Get().(*[batchBytes + 2*fullRecord]byte)
 		c.timer = time.AfterFunc(batchDelay, func() {
 			c.lock <- struct{}{}
@@ -89,6 +98,7 @@ func (c *batchingConn) flush() {
 	if c.err == nil {
 		_, c.err = c.Conn.Write(c.buffer[:c.held])
 	}
+	batchesInUse.Add(-1)
 	batchBuffers.Put(c.buffer)
 	c.buffer = nil
 	c.held = 0

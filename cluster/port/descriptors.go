@@ -54,3 +54,14 @@ func Crowded(c net.Conn) bool {
 	below, ok := t.NetConn().(*batchingConn)
 	return ok && below.crowded
 }
+
+// Socket returns the socket below a connection from the Clients listener, for setting its options. It returns nil if
+// there is none.
+func Socket(c net.Conn) syscall.Conn {
+	if t, ok := c.(*tls.Conn); ok {
+		if below, ok := t.NetConn().(*batchingConn); ok {
+			return below.socket
+		}
+	}
+	return nil
+}

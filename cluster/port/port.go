@@ -235,6 +235,7 @@ func (p *Port) dispatch(ctx context.Context, c net.Conn, crowded bool) {
 	defer cancel()
 	batching := newBatchingConn(p.withProxyHeader(c))
 	batching.crowded = crowded
+	batching.socket, _ = c.(syscall.Conn)
 	t := tls.Server(batching, p.tls)
 	if err := t.HandshakeContext(ctx); err != nil {
 		p.o.Log.Debug("handshake failed", "from", c.RemoteAddr().String(), "error", err)

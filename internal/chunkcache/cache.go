@@ -38,9 +38,13 @@ const (
 
 // Chunk is data with its SHA-256.
 type Chunk struct {
-	ID   digest.Digest
-	Data []byte
+	ID    digest.Digest
+	Data  []byte
+	Scope string // see Ref
 }
+
+// Ref returns the reference with which Get finds the chunk.
+func (c Chunk) Ref() Ref { return Ref{ID: c.ID, Length: len(c.Data), Scope: c.Scope} }
 
 // Cache is safe for concurrent use.
 type Cache struct {
@@ -58,12 +62,15 @@ func Open(ctx context.Context, dir string, limit int64) (*Cache, error) {
 			return nil, err
 		}
 	}
-	c := &Cache{dir: dir, limit: limit}
+	c := At(dir, limit)
 	if err := c.Put(ctx, nil); err != nil && !errors.Is(err, ErrFull) {
 		return nil, err
 	}
 	return c, nil
 }
+
+// At is Open without touching the disk. The first Put creates or shrinks the directory.
+func At(dir string, limit int64) *Cache { return &Cache{dir: dir, limit: limit} }
 
 // footprint estimates the disk space of a file.
 func footprint(length int64) int64 { return (length + blockSize - 1) / blockSize * blockSize }
@@ -83,6 +90,16 @@ func (c *Cache) Has(id digest.Digest) bool {
 type Ref struct {
 	ID     digest.Digest
 	Length int
+	// Scope separates owners who must not learn of each other's chunks from a hit. Has and Pin know only the empty scope.
+	Scope string
+}
+
+// name returns the digest that names the chunk's file.
+func (r Ref) name() digest.Digest {
+	if r.Scope == "" {
+		return r.ID
+	}
+	return digest.Of(append(r.ID[:], r.Scope...))
 }
 
 // Get returns the verified bytes of each chunk, or nil for a chunk that is absent, unreadable or corrupt. The error
@@ -108,7 +125,7 @@ func (c *Cache) Get(refs []Ref) ([][]byte, error) {
 		}
 		if sums[0] != ref.ID {
 			chunks[i] = nil
-			failures = append(failures, c.removeCorrupt(ref.ID))
+			failures = append(failures, c.removeCorrupt(ref.name()))
 		}
 		sums = sums[1:]
 	}
@@ -117,7 +134,7 @@ func (c *Cache) Get(refs []Ref) ([][]byte, error) {
 
 // read returns a chunk's unverified bytes, and records its use.
 func (c *Cache) read(ref Ref) ([]byte, error) {
-	f, err := os.Open(c.path(ref.ID))
+	f, err := os.Open(c.path(ref.name()))
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +143,7 @@ func (c *Cache) read(ref Ref) ([]byte, error) {
 	info, statErr := f.Stat()
 	f.Close()
 	if err != nil {
-		return nil, c.removeCorrupt(ref.ID)
+		return nil, c.removeCorrupt(ref.name())
 	}
 	if now := time.Now(); statErr == nil && now.Sub(info.ModTime()) > touchInterval {
 		_ = os.Chtimes(f.Name(), now, now) // affects only the eviction order
@@ -162,8 +179,8 @@ func (c *Cache) Put(ctx context.Context, chunks []Chunk) error {
 		absent := map[digest.Digest][]byte{}
 		needed := int64(0)
 		for _, chunk := range chunks {
-			if absent[chunk.ID] == nil && !c.Has(chunk.ID) {
-				absent[chunk.ID] = chunk.Data
+			if name := chunk.Ref().name(); absent[name] == nil && !c.Has(name) {
+				absent[name] = chunk.Data
 				needed += footprint(int64(len(chunk.Data)))
 			}
 		}
@@ -189,7 +206,7 @@ func (c *Cache) reserve(usage *os.File, needed int64) error {
 		if time.Now().Before(c.fullUntil) {
 			return ErrFull
 		}
-		if used, err = c.evict(min(c.lowWater(), c.limit-needed)); err != nil {
+		if used, err = c.evict(func(int64) int64 { return min(c.lowWater(), c.limit-needed) }); err != nil {
 			return err
 		}
 		if used > c.limit-needed {
@@ -197,7 +214,10 @@ func (c *Cache) reserve(usage *os.File, needed int64) error {
 			return ErrFull
 		}
 	}
-	used += needed
+	return writeUsage(usage, used+needed)
+}
+
+func writeUsage(usage *os.File, used int64) error {
 	return binary.Write(io.NewOffsetWriter(usage, 0), binary.BigEndian, [2]int64{used, ^used})
 }
 

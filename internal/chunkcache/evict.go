@@ -26,8 +26,20 @@ const (
 // lowWater is the size that eviction aims for, and the most that can be pinned. The margin keeps scans rare.
 func (c *Cache) lowWater() int64 { return c.limit - c.limit/10 }
 
-// evict removes unpinned chunks, oldest first, until at most target bytes remain. It returns the bytes in use.
-func (c *Cache) evict(target int64) (used int64, err error) {
+// Trim evicts the given bytes and 10% of the rest, as far as pins allow, to make room on the file system.
+func (c *Cache) Trim(ctx context.Context, bytes int64) error {
+	return c.locked(ctx, func(usage *os.File) error {
+		used, err := c.evict(func(used int64) int64 { return (used - bytes) / 10 * 9 })
+		if err != nil {
+			return err
+		}
+		return writeUsage(usage, used)
+	})
+}
+
+// evict removes unpinned chunks, oldest first, until at most the bytes remain that targetOf computes from the bytes in
+// use. It returns the bytes in use afterwards.
+func (c *Cache) evict(targetOf func(used int64) int64) (used int64, err error) {
 	pinned, err := c.pinned()
 	if err != nil {
 		return 0, err
@@ -57,6 +69,7 @@ func (c *Cache) evict(target int64) (used int64, err error) {
 		return nil
 	})
 
+	target := targetOf(used)
 	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.lastUsed, b.lastUsed) })
 	for _, victim := range candidates {
 		if used > target && ignoreMissing(os.Remove(c.path(victim.id))) == nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"loggia/fsm/command"
+	"loggia/internal/budget"
 	"loggia/internal/deltapolicy"
 	"loggia/internal/lazyregexp"
 	"loggia/internal/outgoing"
@@ -44,8 +45,9 @@ type Options struct {
 	Checks     Checks     `yaml:"checks"`
 	Encryption Encryption `yaml:"encryption"` // key provider for encrypted versions
 	Activity   Activity   `yaml:"activity"`
-	Backups    Backups    `yaml:"backups"` // scheduled backups of the cluster state
-	Deltas     Deltas     `yaml:"deltas"`  // delta compression on the wire
+	Backups    Backups    `yaml:"backups"`    // scheduled backups of the cluster state
+	Deltas     Deltas     `yaml:"deltas"`     // delta compression on the wire
+	DiskCache  DiskCache  `yaml:"disk_cache"` // the read cache's tier on local disk
 
 	// IPs and networks (CIDR) whose X-Forwarded-For, X-Forwarded-Host and PROXY protocol headers count
 	TrustedProxies []string `yaml:"trusted_proxies"`
@@ -213,7 +215,7 @@ func Defaults() Options {
 		Listen:  "127.0.0.1:7443",
 		Gossip:  Gossip{Listen: "127.0.0.1:7946"},
 		Cluster: Cluster{RTT: 100 * time.Millisecond},
-		Memory:  Memory{Limit: 208 << 20, Buffers: 80 << 20, ReadCache: 32 << 20},
+		Memory:  Memory{Limit: budget.NodeLimit, Buffers: budget.NodeBuffers, ReadCache: budget.NodeReadCache},
 		Log:     Log{Level: "info", Format: "text"},
 
 		Collection: Collection{Period: 6 * time.Hour, Grace: 2 * time.Hour, Requests: 200, Bytes: 64 << 20},
@@ -343,6 +345,7 @@ func (o *Options) Validate() error {
 	o.Imports.validate(bad)
 	o.Activity.validate(bad)
 	o.Deltas.validate(bad)
+	o.DiskCache.validate(bad)
 	o.Encryption.validate(bad)
 	o.Backups.validate(o.Data, bad)
 	if _, err := outgoing.ParseProxy(o.Issuers.Proxy, o.Issuers.NoProxy); err != nil {

@@ -115,6 +115,13 @@ var (
 		Runbook:  monitoring + "a-data-disk-is-nearly-full",
 		Alert:    "LoggiaDataDiskNearlyFull",
 	})
+	DiskCache = register(Kind{
+		Code:     "disk-cache",
+		Check:    "disk",
+		Severity: warning,
+		Meaning:  "A node's disk cache does not work",
+		Runbook:  monitoring + "a-disk-cache-does-not-work",
+	})
 	FileDamaged = register(Kind{
 		Code:     "file-damaged",
 		Check:    "data directory",

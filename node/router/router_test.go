@@ -110,7 +110,7 @@ func newHandler(d *fakeAccess, leader Leadership, peers *peer.Client, caughtUp b
 	return rt.Handler(Handlers{Mux: mux, Verifier: d,
 		V1: apitable.Handlers{
 			Manage:  manage.New(manage.Options{Services: services, Origin: rt, API: mux, Log: log}),
-			Chunks:  chunks.New(uploads{}, disks{}, log),
+			Chunks:  chunks.New(uploads{}, disks{}, 8, log),
 			Files:   fileserver.New(fileserver.Options{Origin: rt, Log: log}),
 			Status:  status.New(board{}, log),
 			Metrics: func(http.ResponseWriter, *http.Request) { panic(reached) },

@@ -174,9 +174,9 @@ func (c *deltaCluster) counter(m *machine, name string) int {
 	c.check(err)
 	_, rest, _ := strings.Cut(string(text), "\n"+name+" ")
 	value, _, _ := strings.Cut(rest, "\n")
-	n, err := strconv.Atoi(value)
+	n, err := strconv.ParseFloat(value, 64)
 	c.check(err)
-	return n
+	return int(n)
 }
 
 // pullWithSeed returns a disk and what its pull cost.

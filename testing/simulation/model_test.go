@@ -97,7 +97,7 @@ var topologies = [][]string{{"a1"}, nodes, nodes}
 func simulate(t *testing.T, seed uint64, steps int) {
 	s := &sim{rand: rand.New(rand.NewPCG(seed, 1)), model: model{}, sessions: map[sessionKey]*session{}}
 	names := pick(s, topologies)
-	s.cluster = found(t, seed, names...)
+	s.cluster = foundWith(t, seed, withDiskCaches(seed), names...)
 	defer s.disconnect()
 	defer s.awaitCalm()
 	s.note("nodes %v", names)

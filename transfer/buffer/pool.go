@@ -114,10 +114,10 @@ func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 }
 
 // Try is like Get but does not block. It returns nil if the budget is exhausted or other callers are waiting.
-func (p *Pool) Try(n int) *Buffer { return p.try(context.Background(), n) }
+func (p *Pool) Try(n int) *Buffer { return p.TryFor(context.Background(), n) }
 
-// try is like Try, but charges the buffer to the client in ctx.
-func (p *Pool) try(ctx context.Context, n int) *Buffer {
+// TryFor is like Try, but charges the buffer to the client in ctx.
+func (p *Pool) TryFor(ctx context.Context, n int) *Buffer {
 	c := class(n)
 	if n < 0 || int64(c) > p.budget {
 		return nil

@@ -92,7 +92,7 @@ func (p *Pool) TryExtra(n int) *Buffer { return p.TryExtraFor(context.Background
 // client can be evicted if it stalls.
 func (p *Pool) TryExtraFor(ctx context.Context, n int) *Buffer {
 	if p.Lent()+int64(class(n)) <= p.budget/2 {
-		if b := p.try(ctx, n); b != nil {
+		if b := p.TryFor(ctx, n); b != nil {
 			return b
 		}
 	}

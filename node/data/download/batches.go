@@ -1,8 +1,8 @@
 package download
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"math"
 	"slices"
 
@@ -12,20 +12,27 @@ import (
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
+	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
 )
 
 const (
-	// batchBytes is the stored size of one batch. A busy node splits each request into batches, and serves the batches
-	// of different requests round-robin.
-	batchBytes = 1 << 20
+	// batchBytes is the stored size of one batch, unless it has one larger frame. A busy node splits each request into
+	// batches, and serves those of different requests round-robin. A request may always hold one batch.
+	batchBytes = 512 << 10
+	// batchChunks is the length of a batch if no index tells the sizes.
+	batchChunks = batchBytes / usualChunk
+	// usualBatches is how many batches a busy node reads together while memory is free.
+	usualBatches = 3
+	// slotBytes is how much of the pool for reads stands for one concurrent read from a store.
+	slotBytes = 1 << 20
 	// uncontendedRequests is how many requests one pull from a nearby store sends in parallel. While the node serves no
 	// more than this, it does not split requests.
 	uncontendedRequests = inflight.Usual
 	// streamingBatches is the most batches that are read together through the frame cache, if the disk is larger than
 	// the cache. A larger read bypasses the cache, which saves a hash and a copy of every byte. It is also how many
 	// batches a busy node reads together from a distant store.
-	streamingBatches = 4
+	streamingBatches = 8
 	// wideMemory is the spare memory that must be free for a wide request (see share), in bytes. It covers several
 	// reads.
 	wideMemory = 32 << 20
@@ -39,6 +46,12 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 	r := s.reader
 	r.requests.Add(1)
 	defer r.requests.Add(-1)
+	tenant := admission.RequestFor(ctx, 1).Owner.Tenant
+	r.tenantRequests.Add(tenant, 1)
+	defer r.tenantRequests.Add(tenant, -1)
+	r.diskRequests.Add(string(s.disk.ID), 1)
+	defer r.diskRequests.Add(string(s.disk.ID), -1)
+
 	var batches [][]chunk.ID
 	var store *inflight.Link
 	err := s.withReplica(ctx, demand{}, func(_ context.Context, local *replica) (err error) {
@@ -49,37 +62,54 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 		return err
 	})
 	for err == nil && len(batches) > 0 {
-		n, wide := r.share(s.hints.Window, store)
-		n = min(n, len(batches))
-		cached := r.cache.limit > 0 && (n <= streamingBatches || s.disk.Stored <= r.cache.limit)
-		err = s.sendBatch(ctx, wide, slices.Concat(batches[:n]...), cached, o, w)
-		batches = batches[n:]
+		own := max(r.tenantRequests.Of(tenant), r.diskRequests.Of(string(s.disk.ID)))
+		n, wide := r.share(int(own), s.hints.Window, store)
+		if wide {
+			ctx = buffer.WithExtra(ctx)
+		}
+		if n == allBatches {
+			q := frameRead{want: slices.Concat(batches...), cached: s.cached(len(batches))}
+			return s.readBatch(ctx, q, nil, o, w)
+		}
+		batches, err = s.sendHeld(ctx, batches, n, o, w)
 	}
 	return err
 }
 
-// share returns how many batches of a request the node reads together. window is the number of parallel requests that
-// the client has announced.
+// allBatches means that a request streams from the store to its client, and holds buffers of the pool meanwhile.
+const allBatches = math.MaxInt
+
+// share returns how many batches of a request the node reads together. own is the number of requests of the same tenant
+// or for the same disk, whichever is higher. window is the number of parallel requests that the client has announced.
 //
 // wide is set if that one client can account for all the requests that the node is serving, and spare memory is free. A
-// wide request takes no slot and uses that memory, so that it delays no block read.
-func (r *Reader) share(window int, store *inflight.Link) (batches int, wide bool) {
+// wide request uses that memory, so that it delays no block read.
+func (r *Reader) share(own, window int, store *inflight.Link) (batches int, wide bool) {
 	requests := int(r.requests.Load())
+	pool := r.o.Serve.Pool
 	switch {
 	case requests <= uncontendedRequests:
-		return math.MaxInt, false
-	case requests <= min(window, inflight.Max) && r.o.Serve.Pool.HasSpare(wideMemory):
-		return math.MaxInt, true
-	case store.Distant(): // each read costs a round trip
+		return allBatches, false
+	case requests <= min(window, inflight.Max) && pool.HasSpare(wideMemory):
+		return allBatches, true
+	case own <= uncontendedRequests && pool.Lent() < pool.Budget()/4*3: // the crowd is another tenant's
+		return allBatches, false
+	case own <= uncontendedRequests, store.Distant(): // each read costs a round trip
 		return streamingBatches, false
 	}
-	return 1, false
+	return usualBatches, false
+}
+
+// cached reports whether a read of so many batches goes through the cache.
+func (s *replicaSet) cached(batches int) bool {
+	cache := s.reader.cache
+	return cache.disk != nil || cache.limit > 0 && (batches <= streamingBatches || s.disk.Stored <= cache.limit)
 }
 
 // split divides chunks into batches. The chunks of one frame stay together.
 func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
 	if c.view == nil {
-		return [][]chunk.ID{want}, nil
+		return slices.Collect(slices.Chunk(want, batchChunks)), nil
 	}
 	frames := make([]digest.Digest, len(want))
 	sizes := make([]int, len(want))
@@ -93,6 +123,9 @@ func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
 	size := 0
 	for i, id := range want {
 		n, ok := batchOf[frames[i]]
+		if sizes[i] == 0 { // not in the index
+			sizes[i], ok = usualChunk, false
+		}
 		if !ok {
 			size += sizes[i]
 			if size > batchBytes || batches == nil {
@@ -107,28 +140,98 @@ func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
 	return batches, err
 }
 
-// sendBatch sends the wanted chunks. Unless the request is wide, it first waits for a slot. It picks a replica only
-// afterwards, so that the choice reflects the current load. If too many slots are held for clients that have stopped
-// responding, it continues without a slot. The buffer pool still limits its memory in that case.
-func (s *replicaSet) sendBatch(ctx context.Context, wide bool, want []chunk.ID, cached bool,
-	o serve.Options, w serve.FrameWriter) error {
-	if wide {
-		ctx = buffer.WithExtra(ctx)
-	} else {
-		request := admission.RequestFor(ctx, 1)
-		request.Bypass = func() bool { return true }
-		slot, err := s.reader.batchSlots.Acquire(ctx, request)
-		if err == nil {
-			defer slot.Release()
-		} else if !errors.Is(err, admission.ErrBypassed) {
+// sendHeld reads up to n batches into memory, sends them, and returns the others. While it waits for the client, it holds
+// nothing that another request waits for. It picks a replica only once it has a slot, so that the choice reflects the
+// current load.
+func (s *replicaSet) sendHeld(ctx context.Context, batches [][]chunk.ID, n int, o serve.Options, w serve.FrameWriter,
+) (rest [][]chunk.ID, err error) {
+	r := s.reader
+	request := admission.RequestFor(ctx, 1)
+	slot, err := r.batchSlots.Acquire(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	tenant := request.Owner.Tenant
+	granted := r.heldBatches.AddWithin(tenant, int64(min(n, len(batches))), r.o.Limits.ReadAhead/batchBytes/r.tenantRequests.Owners())
+	defer r.heldBatches.Add(tenant, -granted)
+
+	rest = batches[granted:]
+	held := &heldFrames{}
+	q := frameRead{want: slices.Concat(batches[:granted]...), cached: s.cached(int(granted)), held: held}
+	q.ahead = func() []chunk.ID { return slices.Concat(rest[:min(len(rest), maxPrefetch/batchChunks)]...) }
+	err = s.readBatch(ctx, q, slot, o, held)
+	slot.Release()
+	if len(rest) > 0 && len(held.frames) > 0 { // frames from another region do not end where batches do
+		rest[0] = held.without(rest[0])
+	}
+	return rest, cmp.Or(held.sendTo(w), err)
+}
+
+// readBatch writes frames from the best replica, and continues with another one if that fails. slot may be nil.
+func (s *replicaSet) readBatch(ctx context.Context, q frameRead, slot *admission.Slot, o serve.Options, w serve.FrameWriter) error {
+	if len(q.want) == 0 {
+		return nil
+	}
+	out := &recordingWriter{next: w}
+	return s.withReplica(ctx, demand{chunks: len(q.want)}, func(ctx context.Context, local *replica) error {
+		if local.view == nil && slot != nil {
+			slot.Release() // a wait for another region must not delay reads from this one
+		}
+		q.want = out.unsent(q.want)
+		return local.sendFrames(ctx, q, o, out)
+	})
+}
+
+// heldFrames is a serve.FrameWriter that keeps a part of a response in memory.
+type heldFrames struct {
+	frames  []replicate.Arrived
+	missing []chunk.ID
+	shared  []byte
+}
+
+// share announces a frame that never changes, so that Frame need not copy it. h may be nil.
+func (h *heldFrames) share(stored []byte) {
+	if h != nil {
+		h.shared = stored
+	}
+}
+
+// Frame implements serve.FrameWriter.
+func (h *heldFrames) Frame(refs []chunk.Ref, stored []byte) error {
+	if len(h.shared) == 0 || &h.shared[0] != &stored[0] {
+		stored = slices.Clone(stored)
+	}
+	h.frames = append(h.frames, replicate.Arrived{Refs: slices.Clone(refs), Stored: stored})
+	return nil
+}
+
+// Missing implements serve.FrameWriter.
+func (h *heldFrames) Missing(ids []chunk.ID) error {
+	h.missing = append(h.missing, ids...)
+	return nil
+}
+
+// without returns the chunks that are in none of the frames.
+func (h *heldFrames) without(ids []chunk.ID) []chunk.ID {
+	var all recordingWriter
+	for _, f := range h.frames {
+		all.sent = append(all.sent, f.Refs...)
+	}
+	return all.unsent(ids)
+}
+
+func (h *heldFrames) sendTo(w serve.FrameWriter) error {
+	h.shared = nil
+	for i, f := range h.frames {
+		h.frames[i] = replicate.Arrived{}
+		if err := w.Frame(f.Refs, f.Stored); err != nil {
 			return err
 		}
 	}
-
-	out := &recordingWriter{next: w}
-	return s.withReplica(ctx, demand{chunks: len(want)}, func(ctx context.Context, local *replica) error {
-		return local.sendFrames(ctx, out.unsent(want), cached, o, out)
-	})
+	if len(h.missing) == 0 {
+		return nil
+	}
+	return w.Missing(h.missing)
 }
 
 // writeError is a failure of the receiver, which no other replica can fix.

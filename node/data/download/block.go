@@ -18,10 +18,12 @@ type block struct {
 	extents     []manifest.Extent // the data, in order, with offsets relative to p; for passthrough, also some beyond p
 	alone       bool              // see replicaSet.readsAlone
 	passthrough bool              // whether frames may stay compressed
+	ahead       func() []chunk.ID // lists the chunks that follow; may be nil
 
 	// The results of fill, as in fileserver.FrameReader.
 	length int64
 	frames []fileserver.Frame
+	lead   int64 // leading bytes from the end of a frame, which the previous block may have taken whole
 }
 
 // add lists an extent at an offset of the block, or clears it if it is a hole.
@@ -72,6 +74,9 @@ func (s *replicaSet) readAt(ctx context.Context, root manifest.Root, p []byte, o
 // those that are partly needed are cached, because the next block probably needs the rest.
 func (s *replicaSet) readsAlone() bool {
 	cache := s.reader.cache
+	if cache.disk != nil { // later readers will
+		return false
+	}
 	return cache.limit == 0 || cache.soleReader(s) && s.disk.Stored > cache.limit
 }
 
@@ -91,11 +96,12 @@ func (s *replicaSet) fill(ctx context.Context, b *block) error {
 	defer slot.Release()
 	return s.withReplica(ctx, demand{chunks: len(b.extents), waitForStore: true}, func(ctx context.Context, local *replica) error {
 		if local.view != nil {
-			from := blockReader{cachedView: cachedView{local.view.View, r, local.row}, block: b}
+			from := blockReader{cachedView: cachedView{View: local.view.View, reader: r, row: local.row}, block: b}
 			if err := from.read(ctx); !repository.Unreadable(err) {
 				return err
 			}
 		}
+		slot.Release() // a wait for another region must not delay reads from this one
 		return local.fillDamaged(ctx, b)
 	})
 }
@@ -132,7 +138,7 @@ func (c *replica) fillDamaged(ctx context.Context, b *block) error {
 	}
 
 	o.Encoder = nil // partly wanted frames are decoded right away
-	err := c.sendFrames(ctx, ids, false, o, w)
+	err := c.sendFrames(ctx, frameRead{want: ids, ahead: b.ahead}, o, w)
 	if err == nil && len(w.wanted) > 0 {
 		err = fmt.Errorf("read %d chunks: %w, and no other replica has a good copy", len(w.wanted), repository.ErrDamaged)
 	}

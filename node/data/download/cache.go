@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/chunkcache"
 	"loggia/internal/digest"
+	"loggia/node/data/diskcache"
 	"loggia/transfer/index"
 	"loggia/transfer/repository"
 )
@@ -52,7 +54,9 @@ type cacheEntry struct {
 }
 
 // frameCache is an LRU cache of verified frames, as stored and decoded. Concurrent misses of one frame share a load.
+// Frames in their stored form also go to the tier on disk.
 type frameCache struct {
+	disk     *diskcache.Cache // may be nil
 	limit    int64
 	hitBytes atomic.Int64
 
@@ -66,8 +70,8 @@ type frameCache struct {
 	alternated time.Time   // when lastReader changed
 }
 
-func newFrameCache(limit int64) *frameCache {
-	c := &frameCache{limit: limit, entries: map[frameKey]*cacheEntry{}}
+func newFrameCache(limit int64, disk *diskcache.Cache) *frameCache {
+	c := &frameCache{limit: limit, disk: disk, entries: map[frameKey]*cacheEntry{}}
 	c.idle = time.AfterFunc(cacheIdleTimeout, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -132,6 +136,41 @@ func (c *frameCache) finish(e *cacheEntry, stored []byte) {
 	c.shrink(c.limit)
 }
 
+// insert adds a verified frame to both tiers.
+func (c *frameCache) insert(domain gallery.Domain, id digest.Digest, stored []byte) {
+	c.remember(frameKey{domain: domain, frame: id}, stored)
+	c.disk.Put(chunkcache.Chunk{Scope: string(domain), ID: id, Data: stored})
+}
+
+// remember adds a frame to the tier in memory, in place of a load that may wait for a failed store.
+func (c *frameCache) remember(key frameKey, stored []byte) {
+	if loading := c.find(key); loading != nil {
+		c.abandon(loading)
+	}
+	if e, created := c.entry(key, ""); created {
+		c.finish(e, stored)
+	}
+}
+
+// lookup returns a stored frame from either tier, or nil. It does not wait for a load.
+func (c *frameCache) lookup(domain gallery.Domain, id digest.Digest, length int) []byte {
+	key := frameKey{domain: domain, frame: id}
+	if e := c.find(key); e != nil {
+		select {
+		case <-e.loaded:
+			c.idle.Reset(cacheIdleTimeout)
+			c.hitBytes.Add(int64(len(e.stored)))
+			return e.stored
+		default:
+		}
+	}
+	stored := c.disk.Get([]chunkcache.Ref{{Scope: string(domain), ID: id, Length: length}})[0]
+	if stored != nil {
+		c.remember(key, stored)
+	}
+	return stored
+}
+
 // abandon lets the next reader start a new load in place of an unfinished one.
 func (c *frameCache) abandon(e *cacheEntry) {
 	c.mu.Lock()
@@ -155,6 +194,7 @@ type cachedView struct {
 	*repository.View
 	reader *Reader
 	row    *gallery.Replica
+	held   *heldFrames // if set, it may keep the frames of ReadFrames without a copy
 }
 
 // ReadFrame implements serve.Holding.
@@ -166,7 +206,7 @@ func (v cachedView) ReadFrame(ctx context.Context, loc index.Location, buf []byt
 	return append(buf[:0], frames[0]...), nil
 }
 
-// ReadFrames implements serve.Holding. fn gets a copy of each frame, because it may decrypt in place.
+// ReadFrames implements serve.Holding. fn must not modify the frames, which are shared.
 func (v cachedView) ReadFrames(ctx context.Context, locs []index.Location, o repository.ReadOptions, fn repository.UseFrame) error {
 	longest := 0
 	for _, loc := range locs {
@@ -175,19 +215,23 @@ func (v cachedView) ReadFrames(ctx context.Context, locs []index.Location, o rep
 	if longest == 0 {
 		return nil
 	}
-	mem, err := v.Pool.Get(ctx, longest+o.Room)
-	if err != nil {
-		return err
+	var room []byte
+	if o.Room > 0 {
+		mem, err := v.Pool.Get(ctx, o.Room)
+		if err != nil {
+			return err
+		}
+		defer mem.Release()
+		room = mem.Bytes()
 	}
-	defer mem.Release()
-	buf, room := mem.Bytes()[:0:longest], mem.Bytes()[longest:]
 	for group := range slices.Chunk(locs, max(1, cacheLoadBytes/longest)) {
 		frames, err := v.load(ctx, group)
 		if err != nil {
 			return err
 		}
 		for i, loc := range group {
-			if err := fn(loc, append(buf, frames[i]...), room); err != nil {
+			v.held.share(frames[i])
+			if err := fn(loc, frames[i], room); err != nil {
 				return err
 			}
 		}
@@ -209,7 +253,7 @@ func (v cachedView) load(ctx context.Context, locs []index.Location) ([][]byte, 
 			misses = append(misses, loc)
 		}
 	}
-	err := v.LoadFrames(ctx, misses, func(loc index.Location, stored []byte) { cache.finish(own[loc.FrameID], stored) })
+	err := v.loadMisses(ctx, misses, func(loc index.Location, stored []byte) { cache.finish(own[loc.FrameID], stored) })
 	for _, e := range own {
 		if e.stored == nil {
 			cache.finish(e, nil)
@@ -224,6 +268,28 @@ func (v cachedView) load(ctx context.Context, locs []index.Location) ([][]byte, 
 		}
 	}
 	return frames, err
+}
+
+// loadMisses reads frames from the disk cache, and the others from the store.
+func (v cachedView) loadMisses(ctx context.Context, locs []index.Location, found func(index.Location, []byte)) error {
+	disk := v.reader.cache.disk
+	scope := string(v.row.Domain)
+	refs := make([]chunkcache.Ref, len(locs))
+	for i, loc := range locs {
+		refs[i] = chunkcache.Ref{Scope: scope, ID: loc.FrameID, Length: int(loc.FrameStored)}
+	}
+	var misses []index.Location
+	for i, stored := range disk.Get(refs) {
+		if stored == nil {
+			misses = append(misses, locs[i])
+		} else {
+			found(locs[i], stored)
+		}
+	}
+	return v.LoadFrames(ctx, misses, func(loc index.Location, stored []byte) {
+		disk.Put(chunkcache.Chunk{Scope: scope, ID: loc.FrameID, Data: stored})
+		found(loc, stored)
+	})
 }
 
 // await waits for another reader's load. If that fails or its store is down, the waiting readers share a new load.

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxDecoding limits the frames that a node decompresses and hashes at once.
-	maxDecoding = 8
+	// minDecoding is how many frames a node with few cores decompresses and hashes at once.
+	minDecoding = 8
 	// minRemembered is the size from which a cache entry remembers that a chunk was verified. Smaller chunks are hashed
 	// on every read, which keeps the entry's list of verified chunks short.
 	minRemembered = 4 << 10

@@ -89,7 +89,7 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 		View:       local.view.View,
 		BaseView:   base.view.View,
 		Admission:  admission.RequestFor(ctx, 1),
-		Buffers:    r.batchSlots,
+		Buffers:    r.deltaSlots,
 		SendFrames: sendFrames,
 	}, w)
 	r.countRead(local.row, sent, 0)

@@ -15,6 +15,7 @@ import (
 	"loggia/blobstore/compose"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/node/data/stores"
 	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
@@ -69,6 +70,12 @@ type zones struct {
 	content     servetest.Disk
 }
 
+func withReadCache(bytes int64) budget.Node {
+	limits := budget.UsualNode()
+	limits.ReadCache = bytes
+	return limits
+}
+
 func newZones(t *testing.T, cacheBytes int64) *zones {
 	z := &zones{content: servetest.Solid(servetest.Random(t), 2<<20)}
 	s := state.New()
@@ -100,7 +107,7 @@ func newZones(t *testing.T, cacheBytes int64) *zones {
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	z.reader = New(Options{Region: "a", State: nodetest.State(s.View), Repos: repos, CacheBytes: cacheBytes,
+	z.reader = New(Options{Region: "a", State: nodetest.State(s.View), Repos: repos, Limits: withReadCache(cacheBytes),
 		Serve:     serve.Options{Pool: pool, Decoder: region.Decoder},
 		Fallbacks: holders(nil)})
 	return z
@@ -201,7 +208,7 @@ func TestCacheSharesVerifiedFramesWithinADomain(t *testing.T) {
 }
 
 func TestCacheIsBounded(t *testing.T) {
-	c := newFrameCache(3 * (1000 + cacheEntryOverhead))
+	c := newFrameCache(3*(1000+cacheEntryOverhead), nil)
 	for i := range byte(10) {
 		e, _ := c.entry(frameKey{frame: [32]byte{i}}, "")
 		c.finish(e, make([]byte, 1000))

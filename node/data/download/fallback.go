@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"loggia/blobstore/compose"
+	"loggia/api/peer"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/transfer/chunk"
@@ -28,39 +28,20 @@ const (
 // useChunk receives a verified chunk. data is valid until it returns; calls do not overlap.
 type useChunk func(id chunk.ID, data []byte) error
 
-// fetchElsewhere reads chunks that this replica cannot supply from other replicas, and returns the chunks that none of
-// them has. It also queues a repair of this replica, unless its store is down. In that case, chunks that are not found
-// may still be intact in the store, so it returns errNoFallback. Any other error comes from use or ctx.
-func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChunk) ([]chunk.ID, error) {
-	r := c.reader
-	ctx = compose.WithReadObserver(ctx, nil) // these reads say nothing about this replica's store
-	if !c.storeDown {
-		r.o.Damage.Add(c.row, c.view, ids)
-	}
-	select {
-	case r.fallbacks <- struct{}{}:
-		defer func() { <-r.fallbacks }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	f, err := r.newFallback(ctx, c.disk, ids, use)
-	if err != nil {
-		return nil, err
-	}
-	ids, err = f.fetchAll(ctx, r.o.Fallbacks.Holders(r.o.State.View(), c.disk, c.row.Key), ids, fallbackStall)
-	if c.storeDown && len(ids) > 0 {
-		return nil, errNoFallback
-	}
-	return ids, err
+// newRepair returns a fallback that bypasses the read cache.
+func (r *Reader) newRepair(ctx context.Context, disk *gallery.Disk, ids []chunk.ID, use useChunk) (*fallback, error) {
+	key, err := r.o.Repos.DataKey(ctx, disk.Domain)
+	f := newFallback(frame.WithKey(r.o.Serve.Decoder, key), ids)
+	f.use = use
+	return f, err
 }
 
-func (r *Reader) newFallback(ctx context.Context, disk *gallery.Disk, ids []chunk.ID, use useChunk) (*fallback, error) {
-	key, err := r.o.Repos.DataKey(ctx, disk.Domain)
-	f := &fallback{decoder: frame.WithKey(r.o.Serve.Decoder, key), use: use, wanted: make(map[chunk.ID]bool, len(ids))}
+func newFallback(decoder frame.Decompressor, ids []chunk.ID) *fallback {
+	f := &fallback{decoder: decoder, wanted: make(map[chunk.ID]bool, len(ids))}
 	for _, id := range ids {
 		f.wanted[id] = true
 	}
-	return f, err
+	return f
 }
 
 // fetchAll requests from each source in turn the chunks that are still wanted, and returns those that none has.
@@ -85,6 +66,8 @@ func (f *fallback) fetchAll(ctx context.Context, sources []replicate.Source, ids
 type fallback struct {
 	decoder frame.Decompressor
 	use     useChunk
+	// keep, if set, replaces use. It receives frames whose chunks are all verified, and must not retain its arguments.
+	keep func(stored []byte, refs []chunk.Ref) error
 
 	mu     sync.Mutex
 	wanted map[chunk.ID]bool
@@ -97,11 +80,16 @@ func (f *fallback) fetch(ctx context.Context, source replicate.Source, ids []chu
 	defer cancel()
 	stall := time.AfterFunc(timeout, cancel)
 	defer stall.Stop()
+	ctx = peer.WithArrivals(ctx, func(int) { // on a slow link, one frame can take longer than the timeout
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		stall.Reset(timeout)
+	})
 	for {
 		_, err := source.Fetch(ctx, ids, func(frames []replicate.Arrived) error {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			stall.Stop() // a slow client is not the source's fault
+			stall.Stop() // a slow receiver is not the source's fault
 			defer stall.Reset(timeout)
 			for _, a := range frames {
 				f.extract(a.Stored, a.Refs)
@@ -124,6 +112,10 @@ func (f *fallback) extract(stored []byte, refs []chunk.Ref) {
 		return
 	}
 	f.plain = plain
+	if f.keep != nil {
+		f.keepVerified(stored, refs)
+		return
+	}
 	wanted := make([]bool, len(refs))
 	for i, ref := range refs {
 		wanted[i] = f.wanted[ref.ID]
@@ -132,6 +124,33 @@ func (f *fallback) extract(stored []byte, refs []chunk.Ref) {
 		if id := refs[i].ID; data != nil && f.wanted[id] && f.useErr == nil {
 			delete(f.wanted, id)
 			f.useErr = f.use(id, data)
+		}
+	}
+}
+
+// keepVerified passes on the frame that was decoded last. If a part of it is corrupt, each intact chunk gets its own frame.
+func (f *fallback) keepVerified(stored []byte, refs []chunk.Ref) {
+	keep := func(stored []byte, refs []chunk.Ref) {
+		if f.useErr != nil || !slices.ContainsFunc(refs, func(ref chunk.Ref) bool { return f.wanted[ref.ID] }) {
+			return
+		}
+		f.useErr = f.keep(stored, refs)
+		for _, ref := range refs {
+			delete(f.wanted, ref.ID)
+		}
+	}
+	chunks := chunk.Verified(f.plain, refs, nil)
+	intact := 0
+	for _, data := range chunks {
+		intact += len(data)
+	}
+	if intact == len(f.plain) && !slices.ContainsFunc(chunks, func(data []byte) bool { return data == nil }) {
+		keep(stored, refs)
+		return
+	}
+	for i, data := range chunks {
+		if single, _, err := frame.Encode(nil, data, nil); data != nil && err == nil {
+			keep(single, refs[i:i+1])
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"loggia/api/fileserver"
 	"loggia/internal/digest"
+	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/manifest"
 )
@@ -19,6 +20,8 @@ const (
 	windowExtents = 512 // about 12 MiB of data
 	keptExtents   = 64  // from the previous window, because a passthrough block lists more than it reads
 )
+
+const minSequentialRead = 64 << 10
 
 var errWindowFull = errors.New("the window of extents is full")
 
@@ -58,12 +61,15 @@ func (f *fileReader) read(b *block, off int64) (int, []fileserver.Frame, error) 
 	if b.passthrough { // shows whether the last frame is whole
 		end = min(end+frame.DefaultTarget, f.size-off)
 	}
+	var listed int64 // guest address
+	b.ahead = func() []chunk.ID { return f.chunksAfter(b, listed) }
 	var err error
 	for at := int64(0); at < end && err == nil; {
 		guest, n := f.locate(off + at)
 		n = min(n, end-at)
 		if guest >= 0 {
 			n, err = f.list(b, at, guest, n)
+			listed = guest + n
 		} else {
 			_, _, err = fileserver.ReadPlain(f.format, b.target(manifest.Extent{Offset: at, Length: n}), off+at)
 		}
@@ -104,6 +110,27 @@ func (f *fileReader) list(b *block, at, guest, n int64) (int64, error) {
 	return end - guest, nil
 }
 
+// chunksAfter lists chunks that follow a block, whose extents end at a guest address. A read that is smaller than any
+// block of a download is probably a random one, and gets none.
+func (f *fileReader) chunksAfter(b *block, guest int64) (ids []chunk.ID) {
+	if len(b.p) < minSequentialRead {
+		return nil
+	}
+	for _, x := range b.extents {
+		if x.Offset >= int64(len(b.p)) {
+			ids = append(ids, x.Entry.ID)
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, x := range f.window {
+		if x.Offset >= guest && !x.Entry.Hole() {
+			ids = append(ids, x.Entry.ID)
+		}
+	}
+	return ids
+}
+
 func (f *fileReader) windowEnd() int64 {
 	last := f.window[len(f.window)-1]
 	return last.Offset + last.Length
@@ -136,7 +163,11 @@ func (f *fileReader) compressShared(b *block, off int64) {
 	step := min(int64(len(b.p)), frame.DefaultTarget)
 	passed := b.frames
 	b.frames = nil
-	for at := int64(0); at < b.length; {
+	var at int64
+	if cap(b.p)-len(b.p) >= frame.DefaultTarget { // the caller reads ahead, and may skip the lead if it stays plain
+		at = b.lead
+	}
+	for at < b.length {
 		end := at + step - (off+at)%step
 		if len(passed) > 0 {
 			next := passed[0]

@@ -41,15 +41,16 @@ func (b *block) plan(locs []index.Location) (uses []*frameUse) {
 	size := int64(len(b.p))
 	b.length = size
 	b.frames = nil
+	b.lead = frameTail(b.extents, locs)
 
 	for i := 0; i < len(locs) && b.extents[i].Offset < size; {
 		x := b.extents[i]
 		loc := locs[i]
 		whole := 0
 		if b.passthrough && loc.FrameStored < loc.FramePlain {
-			whole = wholeFrame(b.extents[i:], locs[i:])
+			whole = restOfFrame(b.extents[i:], locs[i:], 0)
 		}
-		fits := x.Offset+int64(loc.FrameStored) <= size
+		fits := x.Offset+int64(loc.FrameStored) <= int64(cap(b.p))
 		if whole > 0 && !fits && x.Offset > 0 {
 			b.length = x.Offset
 			break
@@ -74,11 +75,21 @@ func (b *block) plan(locs []index.Location) (uses []*frameUse) {
 	return uses
 }
 
-// wholeFrame returns how many leading extents make up exactly one frame, or 0.
-func wholeFrame(extents []manifest.Extent, locs []index.Location) int {
-	var covered int64
+// frameTail returns the length of the extents at the start of a block that end a frame without beginning it, or 0.
+func frameTail(extents []manifest.Extent, locs []index.Location) int64 {
+	start := int64(locs[0].PlainOffset + extents[0].Skip)
+	if start == 0 || extents[0].Offset > 0 || restOfFrame(extents, locs, start) == 0 {
+		return 0
+	}
+	return int64(locs[0].FramePlain) - start
+}
+
+// restOfFrame returns how many leading extents make up one frame from the offset start to its end, or 0.
+func restOfFrame(extents []manifest.Extent, locs []index.Location, start int64) int {
+	covered := start
 	for i, x := range extents {
-		if locs[i].FrameID != locs[0].FrameID || x.Offset != extents[0].Offset+covered || int64(locs[i].PlainOffset+x.Skip) != covered {
+		adjacent := x.Offset == extents[0].Offset+covered-start
+		if locs[i].FrameID != locs[0].FrameID || !adjacent || int64(locs[i].PlainOffset+x.Skip) != covered {
 			break
 		}
 		covered += x.Length
@@ -98,7 +109,8 @@ func (b *block) pass(use *frameUse, stored []byte, key *frame.Key) (err error) {
 			return frame.ErrCorrupt
 		}
 		for _, at := range use.compressed {
-			b.frames = append(b.frames, fileserver.Frame{Offset: int(at), Length: int(h.Plain), Stored: copy(b.p[at:], stored[h.Size():])})
+			n := copy(b.p[at:cap(b.p)], stored[h.Size():])
+			b.frames = append(b.frames, fileserver.Frame{Offset: int(at), Length: int(h.Plain), Stored: n})
 		}
 		return nil
 	}

@@ -100,7 +100,7 @@ func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ..
 		Keys: oneKey{d}})
 	t.Cleanup(func() { _ = repos.Close() })
 	repos.Add("s", compose.Wrap(d, compose.Options{}))
-	d.files = NewFiles(New(Options{Region: "a", State: nodetest.State(s.View), Repos: repos, CacheBytes: cacheBytes,
+	d.files = NewFiles(New(Options{Region: "a", State: nodetest.State(s.View), Repos: repos, Limits: withReadCache(cacheBytes),
 		Serve:     serve.Options{Pool: pool, Decoder: d, Encoder: d},
 		Fallbacks: holders(nil)}))
 	return d

@@ -16,7 +16,10 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
+	"loggia/internal/tally"
 	"loggia/node/data/deltas"
+	"loggia/node/data/diskcache"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/chunk"
@@ -50,19 +53,20 @@ type Fallbacks interface {
 }
 
 type Options struct {
-	Region     gallery.RegionName
-	State      raftclient.State
-	Reads      raftclient.ReadBarrier
-	Rights     Rights
-	Versions   Versions
-	Stores     *stores.Manager
-	Repos      *stores.RepositoryCache
-	Damage     *stores.DamageQueue
-	Fallbacks  Fallbacks
-	Seeds      *Seeds         // replicas that are still being written
-	Deltas     *deltas.Engine // nil: none are sent
-	Serve      serve.Options
-	CacheBytes int64 // of the cache that concurrent clients share; 0 turns it off
+	Region    gallery.RegionName
+	State     raftclient.State
+	Reads     raftclient.ReadBarrier
+	Rights    Rights
+	Versions  Versions
+	Stores    *stores.Manager
+	Repos     *stores.RepositoryCache
+	Damage    *stores.DamageQueue
+	Fallbacks Fallbacks
+	Seeds     *Seeds         // replicas that are still being written
+	Deltas    *deltas.Engine // nil: none are sent
+	Serve     serve.Options
+	Limits    budget.Node
+	DiskCache *diskcache.Cache // may be nil
 }
 
 // maxSending limits the concurrent responses to other nodes. All requesting regions share this limit. Each response
@@ -83,8 +87,16 @@ type Reader struct {
 	cache      *frameCache
 	stats      *readStats
 	nodeReads  singleflight.Group
-	batchSlots *admission.Limiter
-	requests   atomic.Int64 // client requests for frames in progress
+	remote     *remoteIndex
+	batchSlots *admission.Limiter // held while a batch or block is read from a store, and never while it is sent
+	deltaSlots *admission.Limiter // held while a delta is in memory
+	requests   atomic.Int64       // client requests for frames in progress
+
+	tenantRequests, diskRequests tally.Counts // of pulls
+	heldBatches                  tally.Counts // in memory, by tenant
+
+	background context.Context // of fetches from other replicas
+	stop       context.CancelFunc
 
 	failedFallbacks sync.Map // disk ids; see fallbackPause
 
@@ -94,19 +106,36 @@ type Reader struct {
 func New(o Options) *Reader {
 	slots := int64(1)
 	if o.Serve.Pool != nil {
-		slots = max(slots, o.Serve.Pool.Budget()/batchBytes)
+		slots = max(slots, o.Serve.Pool.Budget()/slotBytes)
 	}
 	r := &Reader{
 		o:          o,
 		sending:    admission.New(admission.Options{Capacity: maxSending, Headroom: true}),
 		fallbacks:  make(chan struct{}, maxFallbacks),
-		decoding:   make(chan struct{}, maxDecoding),
-		cache:      newFrameCache(o.CacheBytes),
+		decoding:   make(chan struct{}, max(minDecoding, o.Limits.CodecWorkers)),
+		cache:      newFrameCache(o.Limits.ReadCache, o.DiskCache),
+		remote:     newRemoteIndex(o.Limits.RemoteChunks, o.Limits.ReadCache+o.DiskCache.Size()),
 		stats:      newReadStats(),
-		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout}),
+		batchSlots: admission.New(admission.Options{Capacity: slots}),
+		deltaSlots: admission.New(admission.Options{Capacity: slots, Headroom: true, StallTimeout: admission.StallTimeout}),
 	}
 	r.balancer = &balancer{probe: r.probeStore, repos: o.Repos, stores: map[gallery.StoreID]*storeLoad{}}
+	r.background, r.stop = context.WithCancel(context.Background())
 	return r
+}
+
+// Close ends the fetches from other replicas and waits for them.
+func (r *Reader) Close(ctx context.Context) error {
+	r.stop()
+	for range maxFallbacks {
+		select {
+		case r.fallbacks <- struct{}{}:
+			defer func() { <-r.fallbacks }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 // Tree implements chunks.Disks.

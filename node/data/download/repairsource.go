@@ -21,7 +21,7 @@ const repairStall = 2 * time.Minute
 // that is being repaired. It skips sources that fail. The error is that of use, ctx or the data key.
 func (r *Reader) Gather(ctx context.Context, disk *gallery.Disk, but gallery.RepositoryKey, ids []chunk.ID,
 	use func(id chunk.ID, data []byte) error) error {
-	f, err := r.newFallback(ctx, disk, ids, use)
+	f, err := r.newRepair(ctx, disk, ids, use)
 	if err == nil {
 		_, err = r.searchDomain(ctx, disk, but, ids, f)
 	}
@@ -38,7 +38,7 @@ func (r *Reader) Gather(ctx context.Context, disk *gallery.Disk, but gallery.Rep
 // node that was asked lacks it, and another error if one has not answered.
 func (r *Reader) FindNode(ctx context.Context, disk *gallery.Disk, id chunk.ID) (node []byte, _ error) {
 	want := []chunk.ID{id}
-	f, err := r.newFallback(ctx, disk, want, func(_ chunk.ID, data []byte) error {
+	f, err := r.newRepair(ctx, disk, want, func(_ chunk.ID, data []byte) error {
 		node = slices.Clone(data)
 		return nil
 	})

@@ -90,40 +90,83 @@ func (c *replica) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 			return node, cause
 		}
 	}
-	var node []byte
-	missing, err := c.fetchElsewhere(ctx, []chunk.ID{id}, func(_ chunk.ID, data []byte) error {
-		node = slices.Clone(data)
-		return nil
-	})
-	if err == nil && len(missing) > 0 {
-		err = cause
+	if !c.storeDown {
+		c.reader.o.Damage.Add(c.row, c.view, []chunk.ID{id})
 	}
-	return node, err
+	remote, err := c.loadRemote(ctx, []chunk.ID{id}, nil)
+	if err != nil {
+		return nil, err
+	}
+	var node []byte
+	if found, ok := remote.chunks[id]; ok {
+		f := newFallback(frame.WithKey(c.reader.o.Serve.Decoder, remote.key), []chunk.ID{id})
+		f.use = func(_ chunk.ID, data []byte) error {
+			node, cause = slices.Clone(data), nil
+			return nil
+		}
+		f.extract(found.bytes, found.refs)
+	}
+	return node, cause
+}
+
+// frameRead is a request to a replica for frames.
+type frameRead struct {
+	want   []chunk.ID
+	ahead  func() []chunk.ID // lists the chunks that will probably be wanted next; may be nil
+	cached bool              // read the replica's own store through the cache
+	held   *heldFrames       // see cachedView
 }
 
 // sendFrames writes frames with the wanted chunks, and the ids of those that no replica can supply.
-func (c *replica) sendFrames(ctx context.Context, want []chunk.ID, cached bool, o serve.Options, w serve.FrameWriter) (err error) {
+func (c *replica) sendFrames(ctx context.Context, q frameRead, o serve.Options, w serve.FrameWriter) (err error) {
+	want := q.want
+	var ahead []chunk.ID
 	if c.view != nil {
 		var from serve.Holding = c.view.View
-		if cached {
-			from = cachedView{c.view.View, c.reader, c.row}
+		if q.cached {
+			from = cachedView{View: c.view.View, reader: c.reader, row: c.row, held: q.held}
 		}
 		if want, err = serve.Frames(ctx, from, want, o, framesOnly{w}); err != nil || len(want) == 0 {
 			return err
 		}
+	} else if q.ahead != nil {
+		ahead = q.ahead()
 	}
-	// Each chunk gets its own frame: the source's frames may hold chunks that the client is not allowed to read.
-	var stored []byte
-	want, err = c.fetchElsewhere(ctx, want, func(id chunk.ID, data []byte) (err error) {
-		if stored, _, err = frame.Encode(stored[:0], data, o.Encoder); err != nil {
+
+	if !c.storeDown {
+		c.reader.o.Damage.Add(c.row, c.view, want)
+	}
+
+	// Small groups reach the client early on a slow link. Without a cache to prefetch into, each costs a round trip.
+	group := max(2*batchChunks, firstPrefetch-c.reader.remote.mostPrefetch)
+	all := slices.Concat(want, ahead)
+	var missing []chunk.ID
+	out := &recordingWriter{next: w}
+	for at := 0; at < len(want); at += group {
+		end := min(len(want), at+group)
+		ids := out.unsent(want[at:end])
+		out.sent = nil
+		if len(ids) == 0 {
+			continue
+		}
+		remote, err := c.loadRemote(ctx, ids, all[end:])
+		if err != nil {
 			return err
 		}
-		return w.Frame([]chunk.Ref{{ID: id, Length: uint32(len(data))}}, stored)
-	})
-	if err != nil || len(want) == 0 {
-		return err
+		// Send the last frame whole if the next group wants the rest of it.
+		for next := end; next < min(len(want), end+group) && remote.has(want[next]); next++ {
+			ids = append(ids, want[next])
+		}
+		lost, err := serve.Frames(ctx, remote, ids, o, framesOnly{out})
+		if err != nil {
+			return err
+		}
+		missing = append(missing, lost...)
 	}
-	return w.Missing(want)
+	if len(missing) == 0 {
+		return nil
+	}
+	return w.Missing(missing)
 }
 
 // framesOnly is a serve.FrameWriter that passes frames on, but drops the list of missing chunks.

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/fileserver"
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/admission"
+	"loggia/internal/budget"
 	"loggia/node/data/feeds"
+	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -148,9 +148,13 @@ func TestDownloadsStopWhenAccessEnds(t *testing.T) {
 }
 
 func TestDownloadsNeedASlot(t *testing.T) {
-	defer func(limits admission.Options) { fileserver.DownloadLimits = limits }(fileserver.DownloadLimits)
-	fileserver.DownloadLimits = admission.Options{Capacity: 1, MaxWait: time.Millisecond}
-	r := newRig(t)
+	bubble.Test(t, downloadsNeedASlot)
+}
+
+func downloadsNeedASlot(t *testing.T) {
+	limits := budget.UsualNode()
+	limits.Downloads = 1
+	r := newRigWithin(t, limits)
 	r.commitDigests(r.publish(r.image, 1))
 	r.createFeed("f", true)
 	r.beforeRead = func() { // while the first download holds the slot

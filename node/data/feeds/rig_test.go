@@ -20,6 +20,7 @@ import (
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/digest"
 	"loggia/node/data/feeds"
 	"loggia/testing/harness/memservice"
@@ -40,12 +41,14 @@ type rig struct {
 	beforeRead func()
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T) *rig { return newRigWithin(t, budget.UsualNode()) }
+
+func newRigWithin(t *testing.T, limits budget.Node) *rig {
 	r := &rig{Cluster: memservice.New(t), t: t, beforeRead: func() {}}
 	r.image = r.AddImage()
 	r.options = feeds.Options{Region: "north", State: r.Machine, Reads: reads{r},
 		ClusterSecret: make([]byte, pki.SecretSize), Access: r.Rights.Access, Disks: r}
-	r.server = fileserver.NewServer(slog.New(slog.DiscardHandler))
+	r.server = fileserver.NewServer(limits, slog.New(slog.DiscardHandler))
 	return r
 }
 

@@ -1,0 +1,86 @@
+package chunks
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"loggia/api/respond"
+	"loggia/gallery"
+	"loggia/internal/admission"
+	"loggia/internal/tally"
+)
+
+const (
+	// maxQueued limits the waiting requests of a tenant. Each costs only its connection, because its body is not read yet.
+	maxQueued = 1024
+	// maxQueueTime is below the 1 minute of silence after which clients time out.
+	maxQueueTime  = 30 * time.Second
+	minRetryAfter = 2 * time.Second
+)
+
+// readQueue admits the requests of one route that reads image data.
+type readQueue struct {
+	slots   *admission.Limiter
+	waiting tally.Counts // by tenant
+	// front is the arrival time of the last request that has left the queue, or of the first one that has entered it.
+	front atomic.Pointer[time.Time]
+}
+
+func newReadQueue(capacity int) *readQueue {
+	q := &readQueue{slots: admission.New(admission.Options{
+		Capacity:     int64(capacity),
+		Headroom:     true,
+		MaxWait:      maxQueueTime,
+		MaxQueued:    maxQueued * 7 / 8, // one user leaves room for the tenant's others
+		StallTimeout: admission.StallTimeout,
+	})}
+	q.front.Store(new(time.Now()))
+	return q
+}
+
+// acquire waits for a slot, or returns when to try again. If the queue is full, that is as long as requests wait in it.
+// An earlier return would only cost another TLS handshake, and thousands of those delay all other clients.
+func (q *readQueue) acquire(ctx context.Context) (slot *admission.Slot, retryAfter time.Duration) {
+	request := admission.RequestFor(ctx, 1)
+	arrived := time.Now()
+	if q.slots.Queued() == 0 {
+		q.front.Store(&arrived)
+	}
+	waiting := q.waiting.Add(request.Owner.Tenant, 1)
+	defer q.waiting.Add(request.Owner.Tenant, -1)
+	if waiting <= maxQueued {
+		slot, _ = q.slots.Acquire(ctx, request)
+	}
+
+	timedOut := time.Since(arrived) >= maxQueueTime
+	if slot == nil && !timedOut {
+		return nil, max(minRetryAfter, min(maxQueueTime, time.Since(*q.front.Load())))
+	}
+	if 2*q.waiting.Of(request.Owner.Tenant) > int64(q.slots.Queued()) { // a tenant with few requests overtakes the queue
+		q.front.Store(&arrived)
+	}
+	return slot, minRetryAfter
+}
+
+// admit runs a handler once the queue has admitted the request.
+func (h *Handler) admit(q *readQueue, next http.HandlerFunc, w http.ResponseWriter, r *http.Request) {
+	w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
+	slot, retryAfter := q.acquire(r.Context())
+	if slot == nil {
+		seconds := int(retryAfter / time.Second)
+		w.Header().Set("Retry-After", strconv.Itoa(seconds))
+		w.Header().Set("Connection", "close") // idle connections cost memory too
+		respond.Error(h.log, w, r, &gallery.Error{
+			Kind:    gallery.ErrLimit,
+			Op:      "read disk",
+			Message: fmt.Sprintf("the node has too many readers; retry in %d seconds", seconds),
+		})
+		return
+	}
+	defer slot.Release()
+	next(w, r)
+}

@@ -1,0 +1,40 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+
+	"loggia/api/v1"
+	"loggia/internal/failure"
+	"loggia/node/data/diskcache"
+	"loggia/node/health"
+)
+
+// newDiskCache returns nil if no disk cache is configured.
+func (n *Node) newDiskCache() *diskcache.Cache {
+	cache := diskcache.New(diskcache.Options{
+		Dir:  cmp.Or(n.config.DiskCache.Path, filepath.Join(n.config.Data, "read-cache")),
+		Size: int64(n.config.DiskCache.Size),
+		Log:  n.logger("reading"),
+	})
+	n.metrics.MustRegister(cache.Collectors()...)
+	return cache
+}
+
+// diskCacheHealth reports a disk cache that does not work.
+type diskCacheHealth struct {
+	n     *Node
+	cache *diskcache.Cache
+}
+
+// Problems implements health.Source.
+func (h diskCacheHealth) Problems() []v1.Problem {
+	err := h.cache.Err()
+	if err == nil {
+		return nil
+	}
+	return []v1.Problem{h.n.problem(health.DiskCache,
+		fmt.Sprintf("the disk cache of the node in %s does not work, so more reads reach the store: %s", h.n.id.Region, failure.Detailed(err)),
+		"Check the mount, the owner and the free space of disk_cache.path.")}
+}
