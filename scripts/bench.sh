@@ -11,6 +11,7 @@ peers       the same compared with other tools (STORE=minio, versitygw or filesy
 links       transfers over long and slow links, compared with s5cmd
 delta       bytes, time and memory of delta compression
 feeds       downloads from a feed, compared with docker-registry
+crowd       1,000 slow readers, the disk cache and 10 stores, compared with nginx
 fleet       1,000 simulated agents on three nodes, and the deltas for 20 real ones
 boot        a Debian boot over NBD, compared with a local file
 memory      peak memory with disks of 1 GiB to 1 TiB, with 12 GB of data, and with 8 replications
@@ -72,6 +73,11 @@ feeds)
   scripts/images.sh - v1
   clients=$(scripts/feed-clients.sh)
   compare -image "$LOGGIA_IMAGES/v1.raw" -clients "$clients" "$@"
+  ;;
+crowd)
+  scripts/setup.sh test
+  "$GO" run ./scripts/s3install
+  PATH=$PATH:$LOGGIA_TOOLS run -out "$BENCH_OUT/$name" "$@"
   ;;
 fleet)
   if [[ $* != *-mib* && $* != *'-real 0'* ]]; then # only real agents use the Debian images

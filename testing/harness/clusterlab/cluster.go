@@ -37,6 +37,8 @@ type Options struct {
 	Voters    int      // how many of the first regions vote; 0: all. The others run at a lower CPU priority.
 	LogLevel  string
 	Config    string // further lines of every daemon's configuration
+	// EditConfig, if set, rewrites the configuration of a region's daemon before its first start.
+	EditConfig func(region, config string) (string, error)
 }
 
 // Cluster is a running cluster. Only its CLI method is safe for concurrent use.
@@ -172,7 +174,7 @@ func (c *Cluster) CACert() string {
 func (c *Cluster) Token() string { return c.token }
 
 // configure writes the YAML configuration of a region's daemon.
-func (c *Cluster) configure(ctx context.Context, region string, first bool) error {
+func (c *Cluster) configure(ctx context.Context, region string, first bool) (err error) {
 	if err := os.MkdirAll(c.dir(region), 0o700); err != nil {
 		return err
 	}
@@ -195,8 +197,13 @@ func (c *Cluster) configure(ctx context.Context, region string, first bool) erro
 		cluster += fmt.Sprintf(", join: ['%s'], token_file: %s", strings.TrimPrefix(c.Address(c.o.Regions[0]), "https://"), file)
 	}
 	fmt.Fprintf(&b, "cluster: {%s}\nstores:\n%s", cluster, c.storeConfig(c.regionOf(region)))
-	b.WriteString(c.o.Config)
-	return os.WriteFile(filepath.Join(c.dir(region), "loggia.yaml"), []byte(b.String()), 0o600)
+	config := b.String() + c.o.Config
+	if c.o.EditConfig != nil {
+		if config, err = c.o.EditConfig(region, config); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(c.dir(region), "loggia.yaml"), []byte(config), 0o600)
 }
 
 func (c *Cluster) level() string {
