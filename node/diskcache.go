@@ -35,6 +35,6 @@ func (h diskCacheHealth) Problems() []v1.Problem {
 		return nil
 	}
 	return []v1.Problem{h.n.problem(health.DiskCache,
-		fmt.Sprintf("the disk cache of the node in %s does not work, so more reads reach the store: %s", h.n.id.Region, failure.Detailed(err)),
+		fmt.Sprintf("the disk cache of the node in %s does not work: %s", h.n.id.Region, failure.Detailed(err)),
 		"Check the mount, the owner and the free space of disk_cache.path.")}
 }

@@ -18,16 +18,24 @@ const (
 	// maxQueued limits the waiting requests of a tenant. Each costs only its connection, because its body is not read yet.
 	maxQueued = 1024
 	// maxQueueTime is below the 1 minute of silence after which clients time out.
-	maxQueueTime  = 30 * time.Second
-	minRetryAfter = 2 * time.Second
+	maxQueueTime     = 30 * time.Second
+	standstillFactor = 10
+	minRetryAfter    = 2 * time.Second
 )
 
 // readQueue admits the requests of one route that reads image data.
 type readQueue struct {
 	slots   *admission.Limiter
 	waiting tally.Counts // by tenant
-	// front is the arrival time of the last request that has left the queue, or of the first one that has entered it.
-	front atomic.Pointer[time.Time]
+	last    atomic.Pointer[passage]
+}
+
+// passage is the last request that has left a queue, or the first that has entered it.
+type passage struct{ arrived, left time.Time }
+
+// expectedWait estimates the time in the queue. While the queue stands still, the estimate grows quickly.
+func (p *passage) expectedWait() time.Duration {
+	return p.left.Sub(p.arrived) + standstillFactor*time.Since(p.left)
 }
 
 func newReadQueue(capacity int) *readQueue {
@@ -38,7 +46,7 @@ func newReadQueue(capacity int) *readQueue {
 		MaxQueued:    maxQueued * 7 / 8, // one user leaves room for the tenant's others
 		StallTimeout: admission.StallTimeout,
 	})}
-	q.front.Store(new(time.Now()))
+	q.last.Store(&passage{time.Now(), time.Now()})
 	return q
 }
 
@@ -48,7 +56,7 @@ func (q *readQueue) acquire(ctx context.Context) (slot *admission.Slot, retryAft
 	request := admission.RequestFor(ctx, 1)
 	arrived := time.Now()
 	if q.slots.Queued() == 0 {
-		q.front.Store(&arrived)
+		q.last.Store(&passage{arrived, arrived})
 	}
 	waiting := q.waiting.Add(request.Owner.Tenant, 1)
 	defer q.waiting.Add(request.Owner.Tenant, -1)
@@ -58,10 +66,10 @@ func (q *readQueue) acquire(ctx context.Context) (slot *admission.Slot, retryAft
 
 	timedOut := time.Since(arrived) >= maxQueueTime
 	if slot == nil && !timedOut {
-		return nil, max(minRetryAfter, min(maxQueueTime, time.Since(*q.front.Load())))
+		return nil, max(minRetryAfter, min(maxQueueTime, q.last.Load().expectedWait()))
 	}
 	if 2*q.waiting.Of(request.Owner.Tenant) > int64(q.slots.Queued()) { // a tenant with few requests overtakes the queue
-		q.front.Store(&arrived)
+		q.last.Store(&passage{arrived, time.Now()})
 	}
 	return slot, minRetryAfter
 }

@@ -55,11 +55,11 @@ func TestFullQueueAsksToWaitAsLongAsItsRequestsDo(t *testing.T) {
 			go acquire("a", user)
 			synctest.Wait()
 		}
-		for _, waited := range []time.Duration{0, 9 * time.Second} {
+		for _, waited := range []time.Duration{0, 2 * time.Second} {
 			time.Sleep(waited)
 			other, _ := acquire("b", 0)
 			other.Release()
-			if slot, after := acquire("a", -1); slot != nil || after != max(waited, minRetryAfter) {
+			if slot, after := acquire("a", -1); slot != nil || after != max(standstillFactor*waited, minRetryAfter) {
 				t.Errorf("after %v, a request should retry in %v", waited, after)
 			}
 		}

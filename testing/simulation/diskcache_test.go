@@ -64,7 +64,7 @@ func TestDiskCacheFetchesOnceAndSurvivesFaults(t *testing.T) {
 			errs := make([]error, 3)
 			for i := range errs {
 				all.Go(func() {
-					time.Sleep(time.Duration(i/2) * time.Second)
+					<-time.After(time.Duration(i/2) * time.Second)
 					errs[i] = c.same(c.t.Context(), c.cl, e)
 				})
 			}
@@ -93,7 +93,7 @@ func TestDiskCacheFetchesOnceAndSurvivesFaults(t *testing.T) {
 
 func (c *deltaCluster) awaitCode(code string, listed bool) {
 	c.await(2*time.Minute, "problem "+code, func() error {
-		time.Sleep(5 * time.Second)
+		<-time.After(5 * time.Second)
 		status, err := c.cl.Status(c.t.Context())
 		if problems := fmt.Sprint(status.Problems); err == nil && strings.Contains(problems, code) != listed {
 			err = errors.New(problems)

@@ -60,7 +60,7 @@ func TestStalledClientsDoNotKeepOthersFromMemory(t *testing.T) {
 			for {
 				var held *Buffer
 				client := &admission.Client{Extra: c.extra, Evict: func() { go held.Release() }}
-				if held = p.try(admission.WithClient(t.Context(), admission.Owner{Tenant: "a"}, client), size); held == nil {
+				if held = p.TryFor(admission.WithClient(t.Context(), admission.Owner{Tenant: "a"}, client), size); held == nil {
 					break
 				}
 				client.MarkIdle(time.Now())

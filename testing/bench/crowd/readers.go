@@ -21,7 +21,10 @@ import (
 	"loggia/transfer/pull"
 )
 
-const loggia = "Loggia"
+const (
+	loggia          = "Loggia"
+	cliRetryTimeout = 20 * time.Second // as in loggia pull
+)
 
 // crowd describes readers of one image.
 type crowd struct {
@@ -82,7 +85,7 @@ func (s *site) download(ctx context.Context, c crowd, i *image) (int64, error) {
 	transport.DialContext = newLink(c.rate).dial
 	transport.ForceAttemptHTTP2 = c.http2
 	transport.DisableCompression = true
-	transport.ResponseHeaderTimeout = *slowTime / 2 // a reader that never gets a byte has failed
+	transport.ResponseHeaderTimeout = c.duration / 2 // a reader that is stopped must have got bytes before
 	defer transport.CloseIdleConnections()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, i.url, nil)
 	if err != nil {
@@ -102,7 +105,8 @@ func (s *site) download(ctx context.Context, c crowd, i *image) (int64, error) {
 // pull runs the code of loggia pull, which verifies every chunk, with connections of its own. 1,000 processes would not
 // fit into most machines.
 func (s *site) pull(ctx context.Context, c crowd, i *image) (int64, error) {
-	cl, err := client.New(client.Options{Addresses: []string{s.Address(home)}, Token: s.Token(), CACert: s.CACert(), Dial: newLink(c.rate).dial})
+	cl, err := client.New(client.Options{Addresses: []string{s.Address(home)}, Token: s.Token(), CACert: s.CACert(),
+		RetryTimeout: cliRetryTimeout, Dial: newLink(c.rate).dial})
 	if err != nil {
 		return 0, err
 	}

@@ -34,7 +34,9 @@ func (r *report) slowFeeds(ctx context.Context) error {
 }
 
 func (r *report) slowPulls(ctx context.Context) error {
-	return r.slow(ctx, (*site).pull, slowCrowd("slow pulls", 0), slowCrowd("slow pulls, start of a large image", *slowTime))
+	// Each of these pulls has 4 connections, and they outlast the 2 minutes after which a pull without progress gives up.
+	large := slowCrowd("slow pulls, start of a large image", *slowTime*9/4)
+	return r.slow(ctx, (*site).pull, slowCrowd("slow pulls", 0), large)
 }
 
 // slow runs each crowd, and meanwhile times the pulls of another tenant.
