@@ -295,6 +295,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	n.polls = longpoll.NewPool(n.port.Addr(), n.intake, n.logger("port"))
 	n.links = links.New(n.id.Node, &n.roster)
 	n.peers = peer.NewClient(n.dialPeer)
+	n.peers.Budget = n.world.budget
 	n.peers.Observe(n.links)
 	n.directory = n.newDirectory()
 	n.peers.Log(n.logger("sources"))

@@ -17,6 +17,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/digest"
 	"loggia/internal/httpclient"
 	"loggia/internal/inflight"
@@ -32,7 +33,9 @@ type Client struct {
 	http      *http.Client
 	transport *observedTransport
 	// Limiter enforces bandwidth limits on responses, and may be nil. Set it before the first request for frames.
-	Limiter     Limiter
+	Limiter Limiter
+	// Budget limits the connections of direct reads, and may be nil. Set it before the first request for frames.
+	Budget      *budget.Budget
 	directReads *directReads
 }
 

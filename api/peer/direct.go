@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/budget"
+	"loggia/internal/inflight"
 	"loggia/internal/ranged"
 )
 
@@ -37,6 +39,7 @@ type storeAccess struct {
 	trying   bool // a request is testing it
 	failures int  // failures since the last request that read all its ranges
 	until    time.Time
+	link     *inflight.Link // sizes the readers of long responses; nil before the first
 }
 
 func newDirectReads() *directReads {
@@ -93,6 +96,17 @@ func (p *directReads) ready(n gallery.NodeID) *storeAccess {
 		return nil
 	}
 	return w
+}
+
+// link returns the link to the store of a node for which begin has been called.
+func (p *directReads) link(n gallery.NodeID, b *budget.Budget, floor int) *inflight.Link {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := p.of[n]
+	if w.link == nil {
+		w.link = b.NewLink(floor)
+	}
+	return w.link
 }
 
 // received records a frame from a node's store.

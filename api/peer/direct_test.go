@@ -18,6 +18,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/inflight"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
@@ -306,7 +307,7 @@ func (s *sourceNode) crowd(n int, refuses bool) http.HandlerFunc {
 
 // Ranges are read in parallel from a store that is known to be reachable.
 func TestRangesAreReadInParallel(t *testing.T) {
-	s := newSourceNodeOf(t, slices.Repeat([]int{1000}, 3*parallelRanges+1)...)
+	s := newSourceNodeOf(t, slices.Repeat([]int{1000}, 3*inflight.Usual+1)...)
 	s.each = 2
 	all := len(s.frames)
 	if n := s.Connections(member); n != 0 {
@@ -315,10 +316,10 @@ func TestRangesAreReadInParallel(t *testing.T) {
 	s.setStore(s.crowd(1, false))
 	came, err := s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
-	if n := s.Connections(member); n != parallelRanges {
-		t.Errorf("%d connections to a store that was read, want %d", n, parallelRanges)
+	if n := s.Connections(member); n != inflight.Usual {
+		t.Errorf("%d connections to a store that was read, want %d", n, inflight.Usual)
 	}
-	s.setStore(s.crowd(parallelRanges, false))
+	s.setStore(s.crowd(inflight.Usual, false))
 	came, err = s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
 	// Without memory for more, one reader is enough.
@@ -326,7 +327,7 @@ func TestRangesAreReadInParallel(t *testing.T) {
 	came, err = s.fetchInto(t.Context(), buffer.New(usualRecord), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
 	// One failure cancels the other reads, and the missing frames are requested from the node.
-	s.setStore(s.crowd(parallelRanges, true))
+	s.setStore(s.crowd(inflight.Usual, true))
 	came, err = s.fetch(t.Context(), nil)
 	n, links := s.requests()
 	if len(n) != 2 || n[0] != all || n[1] < s.each || n[1] >= all || links[1] {
@@ -335,7 +336,7 @@ func TestRangesAreReadInParallel(t *testing.T) {
 	s.asked, s.links = nil, nil
 	s.want(t, came, err, 1, nil, nil)
 	// A full local disk cancels them too, without another request.
-	s.setStore(s.crowd(parallelRanges, false))
+	s.setStore(s.crowd(inflight.Usual, false))
 	full := errors.New("the disk is full")
 	_, err = s.fetch(t.Context(), func(n int) error {
 		if n >= 3 {

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
 
+	"loggia/internal/budget"
 	"loggia/internal/digest"
+	"loggia/internal/inflight"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -107,7 +108,6 @@ func TestTheFailureOfABatchIsReturned(t *testing.T) {
 }
 
 func TestLargerBuffersReplaceReadersOnlyWhereCPUTimeIsTheLimit(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	for _, c := range []struct {
 		cores  int
 		size   uint32
@@ -119,11 +119,13 @@ func TestLargerBuffersReplaceReadersOnlyWhereCPUTimeIsTheLimit(t *testing.T) {
 		{fewCores, longResponse, 16 << 20, false},
 		{fewCores, longResponse + 1, 2 << 20, false},
 	} {
-		runtime.GOMAXPROCS(c.cores)
 		a := &frameRequest{pool: buffer.New(c.budget), ranges: []wire.Range{{Frames: []wire.RangeFrame{{Stored: c.size}}}}}
 		a.room = a.pool.Try(usualRecord)
-		readers := a.planReaders()
-		if larger := readers < parallelRanges; larger != c.larger || int64(readers)*a.pool.Lent() != parallelRanges*usualRecord {
+		a.c = NewClient(nil)
+		a.c.Budget = budget.New(budget.Limits{Cores: c.cores})
+		a.c.directReads.begin(a.node)
+		readers, _ := a.planReaders()
+		if larger := readers < inflight.Usual; larger != c.larger || int64(readers)*a.pool.Lent() != inflight.Usual*usualRecord {
 			t.Errorf("%+v: got %d readers with %d bytes each", c, readers, a.pool.Lent())
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/inflight"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/idmap"
@@ -83,7 +84,7 @@ func (c *Client) Connections(node gallery.NodeID) int {
 	case !c.unlimited(node):
 		return 1
 	case c.directReads.known(node):
-		return parallelRanges
+		return inflight.Usual
 	case c.directReads.unknown(node):
 		return 0
 	}

@@ -5,26 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"sync"
 	"time"
 
 	"loggia/internal/digest"
+	"loggia/internal/inflight"
 	"loggia/internal/ranged"
 	"loggia/transfer/replicate"
 	"loggia/transfer/wire"
 )
 
 const (
-	// parallelRanges is how many ranges of a response are read at once from a store that is known to be reachable.
-	parallelRanges = 4
 	// maxFrameBatch is how many frames are delivered at once, so that the receiver can hash them together (ADR 32).
 	maxFrameBatch = 32
 
-	// Only a nearby source sends a response of more than longResponse bytes. On a machine with at most fewCores cores,
-	// CPU time limits how fast such a response is read; see planReaders.
+	// A response of more than longResponse bytes is a replication's only request to its source, so its ranges get a window.
+	// For shorter ones, the replication sizes the number of requests instead.
 	longResponse = 16 << 20
-	fewCores     = 4
+	// With at most fewCores cores, hashing is a large part of the time of a long response; see planReaders.
+	fewCores = 4
 )
 
 // errLimited stops direct reads when a bandwidth limit is set, because only the nodes enforce limits.
@@ -36,7 +35,12 @@ type rangeReader struct {
 	from *ranged.Client
 	ends time.Time // expiry of the URLs
 
+	link   *inflight.Link // nil keeps the number of readers at floor
+	floor  int
+	others sync.WaitGroup // the readers other than the caller
+
 	mu     sync.Mutex
+	extra  int                     // guarded by mu; readers beyond the floor
 	next   int                     // guarded by mu; the first range that is not started
 	cancel context.CancelCauseFunc // cancels all reads
 	idle   context.CancelFunc      // cancels the waits for buffers once no range is left
@@ -53,7 +57,7 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 		return a.ranges, err, nil
 	}
 
-	f := &rangeReader{frameRequest: a, from: store, ends: time.Now().Add(a.store.Life)}
+	f := &rangeReader{frameRequest: a, from: store, floor: 1, ends: time.Now().Add(a.store.Life)}
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	waiting, idle := context.WithCancel(reading)
@@ -61,14 +65,14 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	f.cancel = cancel
 	f.idle = idle
 
-	var others sync.WaitGroup
 	if a.c.directReads.known(a.node) {
-		for range min(a.planReaders(), len(a.ranges)) - 1 {
-			others.Go(func() { f.readInParallel(reading, waiting) })
-		}
+		f.floor, f.link = a.planReaders()
 	}
-	f.read(reading, a.room.Bytes())
-	others.Wait()
+	for range min(f.floor, len(a.ranges)) - 1 {
+		f.others.Go(func() { f.readInParallel(reading, waiting) })
+	}
+	f.read(reading, a.room.Bytes(), false)
+	f.others.Wait()
 
 	if ctx.Err() != nil {
 		return nil, nil, context.Cause(ctx)
@@ -81,25 +85,53 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	return left, f.failed, f.own
 }
 
-// planReaders returns how many ranges to read at once, each into a buffer as large as a.room. The frames that fit in a
-// buffer of the usual size fill only 3 of the 8 lanes that SHA-256 hashes in parallel. If CPU time is the limit,
-// planReaders therefore replaces a.room by a buffer of twice the size, and halves the number of readers.
-func (a *frameRequest) planReaders() int {
+// planReaders returns how many readers start, each with a buffer as large as a.room, and the link that may add more.
+//
+// The frames that fit in a buffer of the usual size fill only 3 of the 8 lanes that SHA-256 hashes in parallel. With few
+// cores, planReaders therefore divides the same memory into half as many buffers, and replaces a.room.
+func (a *frameRequest) planReaders() (floor int, link *inflight.Link) {
 	var size int64
 	for _, x := range a.ranges {
 		size += x.Length()
 	}
-	if size <= longResponse || runtime.GOMAXPROCS(0) > fewCores || digest.Kernel().Lanes <= 2 {
-		return parallelRanges
+	floor = inflight.Usual
+	if size <= longResponse {
+		return floor, nil
 	}
 
-	larger := a.pool.Try(2 * usualRecord)
-	if larger == nil {
-		return parallelRanges
+	if a.c.Budget.Cores() <= fewCores && digest.Kernel().Lanes > 2 {
+		larger := a.pool.Try(2 * usualRecord)
+		if larger == nil {
+			return floor, nil // there is no memory for more readers either
+		}
+		a.room.Release()
+		a.room = larger
+		floor /= 2
 	}
-	a.room.Release()
-	a.room = larger
-	return parallelRanges / 2
+	return floor, a.c.directReads.link(a.node, a.c.Budget, floor)
+}
+
+// resize starts the readers that the window allows and the pool has spare memory for. It returns false if the caller is
+// an extra reader for which the window has become too narrow.
+func (f *rangeReader) resize(ctx context.Context, extra bool) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if extra && f.floor+f.extra > f.link.Requests(f.floor) {
+		f.extra--
+		return false
+	}
+	for left := len(f.ranges) - f.next; left > 1 && f.link.Admits(f.floor, f.floor+f.extra); left-- {
+		room := f.pool.TryExtra(len(f.room.Bytes()))
+		if room == nil {
+			break
+		}
+		f.extra++
+		f.others.Go(func() {
+			defer room.Release()
+			f.read(ctx, room.Bytes(), true)
+		})
+	}
+	return true
 }
 
 // readInParallel waits for a buffer and then reads ranges too. The other readers do not wait for it.
@@ -109,13 +141,17 @@ func (f *rangeReader) readInParallel(reading, waiting context.Context) {
 		return
 	}
 	defer room.Release()
-	f.read(reading, room.Bytes())
+	f.read(reading, room.Bytes(), false)
 }
 
-// read reads ranges until none is left or reading is stopped.
-func (f *rangeReader) read(ctx context.Context, room []byte) {
+// read reads ranges until none is left or reading is stopped. extra is true for a reader beyond the floor.
+func (f *rangeReader) read(ctx context.Context, room []byte, extra bool) {
 	most := 1 // The first frame is delivered alone, to measure the store's latency and test that it is readable.
-	for x := f.nextRange(ctx); x != nil; x = f.nextRange(ctx) {
+	for f.resize(ctx, extra) {
+		x := f.nextRange(ctx)
+		if x == nil {
+			return
+		}
 		if own, failed := f.readRange(ctx, x, room, most); own != nil || failed != nil {
 			f.stop(own, failed)
 			return
@@ -154,6 +190,8 @@ func (f *rangeReader) stop(own, failed error) {
 // readRange reads a range in batches of frames, and leaves the unread frames in x. Corrupt data counts as a failure of
 // the store. The whole batch with the corrupt frame then stays in x, so some good frames may be delivered twice.
 func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte, most int) (own, failed error) {
+	measured := f.link.Begin()
+	defer measured.End()
 	body, err := f.from.Get(ctx, x.Path, x.Offset, x.Length())
 	if err != nil {
 		return nil, err
@@ -173,6 +211,7 @@ func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte,
 			return nil, errLimited
 		}
 		got, broke := io.ReadFull(arriving, in[:size])
+		measured.Add(got)
 		frames := completeFrames(x.Frames[:n], in[:got])
 		if len(frames) > 0 {
 			if err := f.fn(frames); errors.Is(err, replicate.ErrCorrupt) {

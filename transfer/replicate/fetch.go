@@ -30,7 +30,7 @@ type delivery struct {
 	fetch fetchFunc                        // replaces the source's Fetch if not nil
 	each  func(ref chunk.Ref, data []byte) // called with each verified chunk, if not nil
 	stall time.Duration                    // replaces Options.Stall if not 0
-	extra bool                             // the request is beyond maxRequests, and may use spare memory
+	extra bool                             // the request is beyond inflight.SharedMax, and may use spare memory
 }
 
 // frameSink receives verified frames. It must be safe for concurrent use if the source delivers frames concurrently.

@@ -71,8 +71,11 @@ func byLinkCost(a, b ranked) int {
 	return cmp.Or(cmp.Compare(a.class, b.class), CompareDistance(a.cost, b.cost))
 }
 
+// responseStep is the smallest difference between response times that changes the order of sources.
+const responseStep = 20 * time.Millisecond
+
 // byResponseTime returns the usable complete sources, ordered by the expected time for a response of this size. Times
-// are rounded down to a multiple of nearRTT/2 to hide noise. Unmeasured sources keep their positions; data requests
+// are rounded down to a multiple of responseStep to hide noise. Unmeasured sources keep their positions; data requests
 // will measure them. Sources that failed recently come last, because a nearby source that hangs would delay every
 // replication.
 func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
@@ -89,7 +92,7 @@ func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 			continue
 		}
 		if took := s.speed.responseTime(bytes); took > 0 {
-			known = append(known, measured{s, took / (nearRTT / 2)})
+			known = append(known, measured{s, took / responseStep})
 			at = append(at, len(healthy))
 		}
 		healthy = append(healthy, s)

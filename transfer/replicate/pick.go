@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"loggia/internal/inflight"
 	"loggia/transfer/frame"
 )
 
@@ -15,7 +16,7 @@ func (d *dispatcher) launch(ctx context.Context) error {
 	for {
 		started := false
 		for _, s := range d.readySources() {
-			if len(d.requests) >= min(d.requestLimit(s), d.affordableRequests()) || s.inFlight >= d.streams(s) {
+			if len(d.requests) >= d.window().Total(s.speed.link) || s.inFlight >= d.streams(s) {
 				continue
 			}
 			pieces := d.pick(s)
@@ -73,7 +74,11 @@ func (d *dispatcher) connections(s *sourceState) int64 {
 // short and use one connection if peers wait for the pieces, several sources are active, deltas are in use, or the
 // round-trip time is long, because connections then differ in speed.
 func (d *dispatcher) wide(s *sourceState) Wide {
-	if w, ok := s.Source.(Wide); ok && len(d.peers) == 0 && s.speed.near() && len(d.activeSources()) <= 1 && !d.r.deltas.policy.Deltas() {
+	w, ok := s.Source.(Wide)
+	if !ok || s.speed.link.Distant() {
+		return nil
+	}
+	if len(d.peers) == 0 && len(d.activeSources()) <= 1 && !d.r.deltas.policy.Deltas() {
 		return w
 	}
 	return nil
@@ -83,14 +88,14 @@ func (d *dispatcher) wide(s *sourceState) Wide {
 // can use. Until that is known, requests are less efficient.
 const wideProbeTime = 100 * time.Millisecond
 
-// requestLimit returns the limit on the run's total requests in flight that applies when it starts a request to s. The
-// limit exceeds maxRequests only for a sole source on a high-latency network link. With several sources, the throughput
-// of their connections already adds up.
-func (d *dispatcher) requestLimit(s *sourceState) int {
-	if len(d.peers) > 0 || len(d.activeSources()) > 1 {
-		return maxRequests
+// window describes the run to the controller that sizes its windows.
+func (d *dispatcher) window() inflight.Sources {
+	return inflight.Sources{
+		Active:     len(d.activeSources()),
+		Peers:      len(d.peers) > 0,
+		Affordable: d.affordableRequests(),
+		Fixed:      d.r.o.Streams,
 	}
-	return max(maxRequests, s.speed.link.Requests(nearRequests))
 }
 
 // streams returns the maximum number of concurrent requests to s. It is 1 while a request uses several connections,
@@ -98,7 +103,7 @@ func (d *dispatcher) requestLimit(s *sourceState) int {
 func (d *dispatcher) streams(s *sourceState) int {
 	w := d.wide(s)
 	unknown := !s.ended && w != nil && w.Connections() == 0
-	limit := min(d.requestLimit(s), d.affordableRequests()) / max(1, len(d.activeSources()))
+	limit := d.window().Requests(s.speed.link, s.inFlight)
 	for f := range d.requests {
 		if f.from == s && f.deltas {
 			limit = min(limit, deltaRequests)
@@ -107,20 +112,10 @@ func (d *dispatcher) streams(s *sourceState) int {
 			return 1
 		}
 	}
-	n := d.r.o.Streams
-	if n == 0 && d.onTrial(s) {
+	if d.r.o.Streams == 0 && d.onTrial(s) {
 		return 1
 	}
-	if n == 0 {
-		n = s.speed.link.Requests(nearRequests)
-		if len(d.peers) > 0 {
-			n = max(2, min(n, maxRequests)*2/3) // fewer requests finish each piece sooner, so peers get it sooner
-		}
-		if !s.speed.link.Admits(nearRequests, s.inFlight) { // other runs use the rest of the window
-			n = min(n, s.inFlight)
-		}
-	}
-	return max(1, min(n, limit))
+	return limit
 }
 
 // candidate is a piece that can be requested from a source. The lowest order goes first.
@@ -383,8 +378,8 @@ func (d *dispatcher) requestFor(p *piece) *request {
 // A request takes only a fraction of the remaining bytes, so that all connections stay busy to the end and peers soon
 // have pieces to exchange. minRequestSize keeps the overhead per request small.
 const (
-	parts          = 2 * nearRequests // divisor without peers
-	sharedParts    = 16               // divisor of each region's share
+	parts          = 2 * inflight.SourceFloor // divisor without peers
+	sharedParts    = 16                       // divisor of each region's share
 	minRequestSize = 512 << 10
 )
 
@@ -405,9 +400,9 @@ func (d *dispatcher) requestSize(s *sourceState) (stored int64, chunks int) {
 	switch {
 	case len(d.peers) > 0:
 		n = sharedParts * (1 + len(d.peers))
-	case s.speed.near(): // Long requests are cheaper: each one starts and ends inside a pack, which costs extra store reads.
+	case !s.speed.link.Distant(): // Long requests are cheaper: each one starts and ends inside a pack, which costs extra store reads.
 		left = waiting
-		n = nearRequests + 1
+		n = inflight.SourceFloor + 1
 		most = longBatch
 	}
 	return min(s.speed.batch(most), max(minRequestSize, left/int64(n))), maxChunks

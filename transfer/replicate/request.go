@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/internal/deltapolicy"
+	"loggia/internal/inflight"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
 )
@@ -81,7 +82,7 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 	s.inFlight++
 	d.r.countRequest(s, 1)
 
-	extra := len(d.requests) > min(maxRequests, d.sharedRequests())
+	extra := len(d.requests) > min(inflight.SharedMax, d.sharedRequests())
 	d.work.Go(func() {
 		defer f.cancel(nil)
 		failed, err := d.r.fetchFrom(ctx, s, f.ids, f.limit,

@@ -3,6 +3,8 @@ package replicate
 import (
 	"testing"
 	"time"
+
+	"loggia/internal/inflight"
 )
 
 // Requests are long if that saves store reads, and short if peers are waiting or the end is near.
@@ -18,8 +20,9 @@ func TestRequestSize(t *testing.T) {
 	}{
 		"near":                 {fast, 10 * time.Millisecond, 0, many, longBatch},
 		"near and slow":        {20 << 20, 10 * time.Millisecond, 0, many, 10 << 20},
-		"near, towards an end": {fast, 10 * time.Millisecond, 0, few, few / (nearRequests + 1)},
+		"near, towards an end": {fast, 10 * time.Millisecond, 0, few, few / (inflight.SourceFloor + 1)},
 		"far":                  {fast, 100 * time.Millisecond, 0, many, maxBatch},
+		"just distant":         {fast, 20 * time.Millisecond, 0, many, maxBatch},
 		"far, towards an end":  {fast, 100 * time.Millisecond, 0, few, few / parts},
 		"others wait":          {fast, 10 * time.Millisecond, 1, many, maxBatch},
 		"not known":            {0, 0, 0, many, minBatch},
@@ -32,7 +35,7 @@ func TestRequestSize(t *testing.T) {
 		// A Wide source gets larger requests if it is nearby and there are no peers.
 		s.Source = &wide{n: 4}
 		got, chunks := d.requestSize(s)
-		if long := tc.peers == 0 && s.speed.near(); long != (got > tc.want && got <= wideBatch && chunks == wideChunks) || !long && got != tc.want {
+		if long := tc.peers == 0 && !s.speed.link.Distant(); long != (got > tc.want && got <= wideBatch && chunks == wideChunks) || !long && got != tc.want {
 			t.Errorf("%s, wide: %d bytes, %d chunks", name, got, chunks)
 		}
 	}
@@ -94,9 +97,9 @@ func TestOneWideRequestAtATime(t *testing.T) {
 }
 
 func TestDeltasLimitTheRequestsToASource(t *testing.T) {
-	for deltas, want := range map[bool]int{false: maxRequests, true: deltaRequests} {
+	for deltas, want := range map[bool]int{false: inflight.SharedMax, true: deltaRequests} {
 		s := &sourceState{speed: &speed{}}
-		d := &dispatcher{r: &run{sourceSet: &sourceSet{}, o: Options{Streams: maxRequests}},
+		d := &dispatcher{r: &run{sourceSet: &sourceSet{}, o: Options{Streams: inflight.SharedMax}},
 			requests: map[*request]bool{{from: s, deltas: deltas}: true}}
 		if got := d.streams(s); got != want {
 			t.Errorf("deltas %t: %d requests, want %d", deltas, got, want)

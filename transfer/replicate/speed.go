@@ -36,7 +36,7 @@ func (s *Speeds) of(key string) *speed {
 		if len(s.by) >= maxSpeeds {
 			clear(s.by)
 		}
-		v = &speed{link: s.budget.NewLink(nearRequests)}
+		v = &speed{link: s.budget.NewLink(inflight.SourceFloor)}
 		s.by[key] = v
 	}
 	return v
@@ -125,15 +125,8 @@ func (s *speed) get() (rate float64, rtt time.Duration) {
 	return s.rate, s.link.Latency()
 }
 
-// Request sizes and concurrency (docs/development/tuning.md, "Between regions").
+// Request sizes (docs/development/tuning.md, "Between regions").
 const (
-	// maxRequests limits the concurrent requests of a run, except to a single source on a long and fast link. Each uses
-	// 1 MiB of the pool while it receives.
-	maxRequests = 12
-
-	nearRequests = 3                     // initial concurrent requests to a source; grows if throughput does
-	nearRTT      = 40 * time.Millisecond // below this round-trip time, requests may be long
-
 	minBatch   = 4 << 20 // stored bytes per request
 	maxBatch   = 8 << 20
 	longBatch  = 64 << 20               // maximum for a nearby source
@@ -143,13 +136,6 @@ const (
 	wideBatch = 256 << 20 // maximum for a Wide source
 	wideTime  = 8         // multiplies the target duration for a Wide source
 )
-
-// near reports whether the round-trip time is short. Connections to a distant source vary in speed, so a long request
-// risks being stuck on a slow one.
-func (s *speed) near() bool {
-	_, rtt := s.get()
-	return rtt < nearRTT
-}
 
 // batch returns how many stored bytes a request needs to last for its target duration, from minBatch up to most.
 func (s *speed) batch(most int64) int64 {
