@@ -85,7 +85,9 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 		}
 	}
 
-	damaged := f.Current && slices.ContainsFunc(o.Disks, func(d diskFile) bool { return d.Path != "" && isDamage(d.verify(ctx)) })
+	damaged := f.Current && slices.ContainsFunc(o.Disks, func(d diskFile) bool {
+		return d.Path != "" && isDamage(d.verify(ctx, w.agent.verifying))
+	})
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

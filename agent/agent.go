@@ -27,6 +27,7 @@ import (
 	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 )
 
@@ -37,8 +38,9 @@ type Options struct {
 	Region     string // in which names are resolved; default: the host's, or that of the client's first address
 	Images     []Image
 	Downloader Downloader
-	Once       bool         // return after one attempt at each image
-	Retired    DriverOpener // optional
+	Once       bool           // return after one attempt at each image
+	Retired    DriverOpener   // optional
+	Budget     *budget.Budget // default: that of the process
 
 	Hostname, Version string       // for the report
 	Log               *slog.Logger // optional
@@ -85,6 +87,9 @@ type agent struct {
 	link    *uplink.Uplink
 	locks   admission.Locks // of objects, and of the memory of each image
 
+	// Reserves of Budget, so that an urgent download waits for no ordinary one, and a verification for none at all.
+	urgent, verifying *budget.Budget
+
 	matchesNoted chan struct{}
 	started      bool // the first exchange is over
 
@@ -107,6 +112,7 @@ type agent struct {
 // Run reconciles until ctx ends. With Options.Once, it returns the errors of the only attempt.
 func Run(ctx context.Context, o Options) error {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Budget = cmp.Or(o.Budget, budget.OfProcess())
 	if _, err := posixZone(); err != nil {
 		o.Log.Warn("download windows are in UTC", "error", err)
 	}
@@ -121,6 +127,8 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer lock.Close()
 	a := &agent{Options: o, session: rand.Text(), changed: make(chan struct{}), matchesNoted: make(chan struct{}, 1)}
+	a.urgent = o.Budget.NewReserve()
+	a.verifying = o.Budget.NewReserve()
 	a.link = uplink.New(o.Client, &syncer{agent: a}, o.Once)
 	if err := a.openJournal(); err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/hostfs"
 	"loggia/internal/printable"
 )
@@ -28,6 +29,8 @@ type Download struct {
 	Path           string
 	Format         diskformat.Output
 	Seed           Seed // zero if the host has no copy of the image
+	Budget         *budget.Budget
+	Urgent         bool // it goes before other downloads under a bandwidth limit
 }
 
 // Seed is a local file that probably holds much of a disk. It may be Download.Path itself.
@@ -101,6 +104,8 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 			Path:    file.Path,
 			Format:  w.Driver.Staging().Output(),
 			Seed:    seed,
+			Budget:  w.budgetFor(g),
+			Urgent:  g.urgent,
 		})
 		if errors.Is(err, gallery.ErrRevoked) || errors.Is(err, gallery.ErrNotFound) {
 			if now := w.confirm(ctx); !now.unknown() && !now.release.Same(g.release) {
@@ -120,6 +125,13 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 	w.freeTried = 0
 	w.agent.update(func() { w.entry.Window = "" })
 	return nil
+}
+
+func (w *worker) budgetFor(g goal) *budget.Budget {
+	if g.urgent {
+		return w.agent.urgent
+	}
+	return w.agent.Budget
 }
 
 // seedFor chooses among the host's copies of the image: one with the same content, or else this name's own, or else

@@ -18,10 +18,14 @@ import (
 	"loggia/agent/driver/directory"
 	"loggia/api/client"
 	"loggia/diskformat"
+	"loggia/internal/budget"
 	"loggia/testing/harness/bubble"
 )
 
-const stable = "g/i/stable"
+const (
+	stable     = "g/i/stable"
+	hostMemory = 64 << 20
+)
 
 // host is an agent's machine, with a platform in memory.
 type host struct {
@@ -29,6 +33,7 @@ type host struct {
 	t      *testing.T
 	state  string
 	images []Image
+	budget *budget.Budget
 
 	lock      sync.Mutex
 	objects   map[string]*fakeObject
@@ -51,6 +56,7 @@ func test(t *testing.T, fn func(h *host)) {
 	t.Helper()
 	bubble.Test(t, func(t *testing.T) {
 		h := &host{fakeCluster: newCluster(t), t: t, state: stateDir(t), objects: map[string]*fakeObject{}, current: map[string]string{}}
+		h.budget = budget.New(budget.Limits{Memory: hostMemory, Cores: 2})
 		h.images = []Image{h.image(stable)}
 		fn(h)
 	})
@@ -131,6 +137,11 @@ func (h *host) count(prefix string) (n int) {
 }
 
 func (h *host) Download(ctx context.Context, q Download) error {
+	share, err := q.Budget.Join(ctx, 1<<20)
+	if err != nil {
+		return err
+	}
+	defer share.Close()
 	partial := filepath.Join(filepath.Dir(q.Path), "."+filepath.Base(q.Path)+".partial")
 	return h.call(ctx, "download "+q.Disk.Root, func() {
 		seed, _ := os.ReadFile(q.Seed.Path)
@@ -150,7 +161,7 @@ func (h *host) run(ctx context.Context, once bool) error {
 	cl, err := client.New(h.access)
 	h.must(err)
 	defer cl.Close()
-	return Run(ctx, Options{Client: cl, State: h.state, Images: h.images, Downloader: h, Once: once, Retired: h})
+	return Run(ctx, Options{Client: cl, State: h.state, Images: h.images, Downloader: h, Once: once, Retired: h, Budget: h.budget})
 }
 
 // OpenDriver implements DriverOpener. A definition is fake, or the path of a directory.

@@ -23,6 +23,7 @@ type goal struct {
 	err     error
 	offer   *follow.Offer // that has replaced the lookup's requests, or nil
 	window  string        // the one that a download has to wait for, as of the start of the pass
+	urgent  bool          // a download waits neither for a window nor for ordinary downloads
 }
 
 // unknown reports whether the cluster gave no usable response, so that nothing can be concluded.

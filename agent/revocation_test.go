@@ -210,7 +210,7 @@ func withFiles(t *testing.T, fn func(h *host, dir string)) {
 		for _, number := range []string{"1.0.0", "2.0.0", "3.0.0"} {
 			path := filepath.Join(t.TempDir(), "disk")
 			h.must(os.WriteFile(path, []byte(number), 0o600))
-			root, err := diskFile{Path: path, Format: "raw"}.contentRoot(h.t.Context())
+			root, err := diskFile{Path: path, Format: "raw"}.contentRoot(h.t.Context(), h.budget)
 			h.must(err)
 			h.contents[root] = number
 			h.publish("g/i/"+number, root)

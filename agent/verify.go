@@ -29,7 +29,7 @@ func (w *worker) examine(ctx context.Context, h held) (driver.State, error) {
 		if file.Path == "" {
 			continue
 		}
-		if err := file.verify(ctx); ctx.Err() != nil {
+		if err := file.verify(ctx, w.agent.verifying); ctx.Err() != nil {
 			return state, ctx.Err()
 		} else if err != nil && !isDamage(err) {
 			return state, fmt.Errorf("verify %s: %w", file.Path, err)
@@ -63,23 +63,22 @@ func (w *worker) usable(ctx context.Context, id string) (usable bool) {
 }
 
 // verify hashes the disk in the file, as a guest would see it, and compares the result with the expected root digest.
-func (f diskFile) verify(ctx context.Context) error {
-	root, err := f.contentRoot(ctx)
+func (f diskFile) verify(ctx context.Context, b *budget.Budget) error {
+	root, err := f.contentRoot(ctx, b)
 	if err == nil && root != f.Root {
 		err = fmt.Errorf("its content digest is %s instead of %s", root, f.Root)
 	}
 	return err
 }
 
-func (f diskFile) contentRoot(ctx context.Context) (string, error) {
+func (f diskFile) contentRoot(ctx context.Context, b *budget.Budget) (string, error) {
 	disk, err := Seed{Path: f.Path, Format: f.Format}.Open(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer disk.Close()
 
-	process := budget.OfProcess()
-	result, err := publish.Root(ctx, disk, publish.Options{Budget: process, Workers: min(verifyWorkers, max(2, process.Cores()))})
+	result, err := publish.Root(ctx, disk, publish.Options{Budget: b, Workers: min(verifyWorkers, max(2, b.Cores()))})
 	return result.Root.String(), err
 }
 

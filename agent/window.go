@@ -73,16 +73,13 @@ func (w Window) closedAt(t time.Time) string {
 	return fmt.Sprintf("%02d:%02d-%02d:%02d %s", w.start/60, w.start%60, w.end/60, w.end%60, t.Format("MST"))
 }
 
-// awaitedWindow returns the window that a download of the wanted version has to wait for, or "".
-func (w *worker) awaitedWindow(g goal) string {
+// isUrgent reports whether the wanted version replaces a revoked one, is a rollback, or is current and may need a repair.
+func (w *worker) isUrgent(g goal) bool {
 	w.agent.mu.Lock()
 	defer w.agent.mu.Unlock()
 	current := w.agent.journal.find(w.DriverName, w.entry.Current)
-	if w.entry.Replacing || slices.ContainsFunc(w.entry.History, g.release.Same) ||
-		current != nil && (current.Release.Same(g.release) || compareVersions(g.version.Name, current.Version) < 0) {
-		return ""
-	}
-	return w.Window.closedAt(time.Now())
+	return w.entry.Replacing || slices.ContainsFunc(w.entry.History, g.release.Same) ||
+		current != nil && (current.Release.Same(g.release) || compareVersions(g.version.Name, current.Version) < 0)
 }
 
 // wakeForWindows wakes the workers whose windows have opened.

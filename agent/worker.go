@@ -167,7 +167,10 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	// A failure matters only to the drivers that use the directory, and they report it.
 	_ = os.MkdirAll(w.WorkDir(w.agent.State), 0o700)
 	if g.err == nil {
-		g.window = w.awaitedWindow(g)
+		g.urgent = w.isUrgent(g)
+		if !g.urgent {
+			g.window = w.Window.closedAt(time.Now())
+		}
 		w.setTarget(g)
 	}
 

@@ -18,7 +18,6 @@ import (
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/diskformat"
 	"loggia/gallery"
-	"loggia/internal/budget"
 	"loggia/internal/digest"
 	"loggia/internal/printable"
 	"loggia/transfer/chunk"
@@ -61,7 +60,7 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 
 	nodes := known.NewRecorder()
 	o := pull.Options{Root: root, Out: q.Path, TempDir: filepath.Dir(q.Path), Deltas: pull.DeltasAuto, Nodes: nodes.Put}
-	o.Budget = budget.OfProcess()
+	o.Budget = q.Budget
 	format := imagefile.OutputFlags{Format: string(q.Format)}
 	format.Apply(&o, q.Version, root)
 
@@ -74,7 +73,11 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 		}
 	}
 
-	flow := d.pacer.Flow(q.Path, pace.Normal, bandwidthKey)
+	class := pace.Normal
+	if q.Urgent {
+		class = pace.High
+	}
+	flow := d.pacer.Flow(q.Path, class, bandwidthKey)
 	defer flow.Close()
 	if flow.Limited() {
 		o.InFlight = limitedRequests
