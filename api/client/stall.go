@@ -60,21 +60,56 @@ func (c *Client) dropConnectionsAfter(err error) {
 	}
 }
 
-// working asks a node on a new connection whether it is receiving or serving the request with the given id. known is
-// false if the address responds, but not with the state of the request. An address that does not respond counts as
-// known not to be working.
+// stateRequests is how often working asks at most. One failed connection says nothing about the call's own.
+const stateRequests = 5
+
+// stateResult is the outcome of one request for the state of a call.
+type stateResult struct {
+	status int              // 0 without a response
+	state  *v1.RequestState // nil if the response has none
+}
+
+// working asks a node on new connections whether it is receiving or serving the request with the given id. For half a
+// stall timeout, it repeats the question beside those that are still open. known is false if the address responds, but not
+// with the state of the request. An address that never responds counts as known not to be working.
 func (c *Client) working(ctx context.Context, base *url.URL, id string) (working, known bool) {
-	ctx, cancel := context.WithTimeout(ctx, c.stallTimeout/2)
+	limit := c.stallTimeout / 2
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	results := make(chan stateResult, stateRequests)
+	for i := range stateRequests {
+		timer := time.AfterFunc(limit/stateRequests*time.Duration(i), func() { results <- c.requestState(ctx, base, id) })
+		defer timer.Stop()
+	}
+
+	responded := false
+	for range stateRequests {
+		select {
+		case r := <-results:
+			if r.state != nil {
+				return r.state.Running && r.state.BlockedSeconds < limit.Seconds(), true
+			}
+			if r.status == http.StatusNotFound { // an earlier release
+				return false, false
+			}
+			responded = responded || r.status != 0
+		case <-ctx.Done():
+			return false, !responded
+		}
+	}
+	return false, !responded
+}
+
+func (c *Client) requestState(ctx context.Context, base *url.URL, id string) stateResult {
 	c.http.CloseIdleConnections()
 	resp, _, err := c.try(ctx, base, call{method: get, path: escape("v1", "requests", id), pin: true})
 	if err != nil {
-		return false, true
+		return stateResult{}
 	}
 	defer resp.Body.Close()
 	var state v1.RequestState
 	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, 4<<10)).Decode(&state) != nil {
-		return false, false
+		return stateResult{status: resp.StatusCode}
 	}
-	return state.Running && state.BlockedSeconds < c.stallTimeout.Seconds()/2, true
+	return stateResult{status: resp.StatusCode, state: &state}
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -49,11 +50,38 @@ func TestLongPollIsNoStall(t *testing.T) {
 	})
 }
 
+// statusClosed makes an abortable transport fail as if the connection had been closed.
+const statusClosed = 444
+
+type abortable struct{ http.RoundTripper }
+
+func (a abortable) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := a.RoundTripper.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode == statusClosed {
+		return nil, io.EOF
+	}
+	return resp, nil
+}
+
 func TestSlowCallWaitsWhileANodeWorks(t *testing.T) {
 	const work = 100 * stallTimeout
 	answering := func(state v1.RequestState) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { respond.JSON(w, http.StatusOK, state) }
 	}
+	mostly := func(fail http.HandlerFunc) http.HandlerFunc {
+		var requests atomic.Int64
+		return func(w http.ResponseWriter, r *http.Request) {
+			if requests.Add(1)%3 != 0 {
+				fail(w, r)
+				return
+			}
+			answering(v1.RequestState{Running: true})(w, r)
+		}
+	}
+	closing := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(statusClosed) }
 	for name, tc := range map[string]struct {
 		state http.HandlerFunc
 		took  time.Duration
@@ -61,6 +89,10 @@ func TestSlowCallWaitsWhileANodeWorks(t *testing.T) {
 		"working":              {answering(v1.RequestState{Running: true}), work},
 		"receiving slowly":     {answering(v1.RequestState{Running: true, BlockedSeconds: 5}), work},
 		"waiting for the body": {answering(v1.RequestState{Running: true, BlockedSeconds: 59}), stallTimeout},
+		"some are closed":      {mostly(closing), work},
+		"some are silent":      {mostly(silentNode), work},
+		"some are refused":     {mostly(failingNode(gallery.ErrUnavailable)), work},
+		"all are closed":       {closing, stallTimeout * 14 / 10},
 		"lost":                 {answering(v1.RequestState{}), stallTimeout},
 		"frozen":               {silentNode, stallTimeout * 3 / 2},
 		"an earlier release":   {failingNode(gallery.ErrNotFound), slowCall * stallTimeout},
@@ -79,6 +111,7 @@ func TestSlowCallWaitsWhileANodeWorks(t *testing.T) {
 				_ = backoff.Sleep(r.Context(), work)
 				respond.JSON(w, http.StatusOK, v1.Upload{})
 			})
+			c.http.Transport = abortable{c.http.Transport}
 			began := time.Now()
 			_, err := c.CommitUpload(t.Context(), "u", v1.UploadCommit{})
 			if took := time.Since(began); took != tc.took || (err == nil) != (took == work) || err != nil && !resumable(err) {
