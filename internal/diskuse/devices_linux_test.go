@@ -5,8 +5,11 @@ package diskuse
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 func run(t *testing.T, args ...string) string {
@@ -27,6 +30,26 @@ func attach(t *testing.T, image string, flags ...string) string {
 func mount(t *testing.T, source, point, options string) {
 	run(t, "mount", "-o", options, source, point)
 	t.Cleanup(func() { run(t, "umount", point) })
+}
+
+// exportOverFUSE mounts a file system on the directory of path, with a disk of that name. It returns the server.
+func exportOverFUSE(t *testing.T, path string) *os.Process {
+	point := filepath.Dir(path)
+	server := exec.Command("nbdfuse", path, "--socket-activation", "qemu-nbd", "-f", "raw", newImage(t))
+	server.Stderr = os.Stderr
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		run(t, "umount", "--lazy", point)
+		server.Wait()
+	})
+	for began := time.Now(); !IsMountPoint(point); time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			t.Fatal("the export is not mounted")
+		}
+	}
+	return server.Process
 }
 
 // TestBlockDevice needs root.
@@ -54,6 +77,27 @@ func TestBlockDevice(t *testing.T) {
 		expect(t, device, "open for writing", true)
 		lockAsQEMU(t, image, 100, 101)
 		expect(t, device, "QEMU", true)
+	})
+	t.Run("attached through a bind mount", func(t *testing.T) {
+		image, dir := newImage(t), t.TempDir()
+		mount(t, filepath.Dir(image), dir, "bind")
+		expect(t, image, "attached to "+attach(t, filepath.Join(dir, filepath.Base(image))), true)
+	})
+	t.Run("beside a dead mount", func(t *testing.T) {
+		image, namesake := newImage(t), filepath.Join(t.TempDir(), "disk.raw")
+		server := exportOverFUSE(t, namesake)
+		holdOpen(t, namesake, os.O_RDWR)
+		expect(t, namesake, "open for writing", true)
+		expect(t, namesake, "attached to "+attach(t, namesake), true)
+
+		server.Signal(syscall.SIGSTOP)
+		defer server.Signal(syscall.SIGCONT)
+		time.Sleep(1500 * time.Millisecond) // the kernel trusts this server's attributes for 1 s
+		revive := time.AfterFunc(30*time.Second, func() { server.Signal(syscall.SIGCONT) })
+		expect(t, image, "", false)
+		if !revive.Stop() {
+			t.Error("the probe waited for the dead mount")
+		}
 	})
 	t.Run("a file that is a mount point", func(t *testing.T) {
 		image, point := newImage(t), newImage(t)

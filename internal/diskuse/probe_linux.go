@@ -33,7 +33,7 @@ func Probe(path string) Uses {
 	}
 	uses = append(uses, self.kernelUses()...)
 	uses = append(uses, loops(targets)...)
-	return append(uses, writers(targets)...)
+	return append(uses, writers(targets, nbdThread(self.sysfs()))...)
 }
 
 // target is a regular file or a block device.
@@ -59,14 +59,6 @@ func isBlockDevice(info fs.FileInfo) bool { return info.Mode().Type() == fs.Mode
 func deviceNumber(info fs.FileInfo) string {
 	number := uint64(info.Sys().(*syscall.Stat_t).Rdev)
 	return fmt.Sprintf("%d:%d", unix.Major(number), unix.Minor(number))
-}
-
-// is reports whether other is the same file as the target, or another device node for the same block device.
-func (t target) is(other fs.FileInfo) bool {
-	if isBlockDevice(t.info) && isBlockDevice(other) {
-		return deviceNumber(t.info) == deviceNumber(other)
-	}
-	return os.SameFile(t.info, other)
 }
 
 // sysfs returns the directory that describes a block device, or "".
@@ -203,7 +195,7 @@ func loops(targets []target) (uses Uses) {
 		number := attribute(dir, "dev")
 		isTarget := slices.ContainsFunc(targets, func(t target) bool { return isBlockDevice(t.info) && deviceNumber(t.info) == number })
 		backing := attribute(dir, "loop", "backing_file")
-		if isTarget || !refersTo(backing, backing, targets) {
+		if isTarget || !namesTarget(backing, targets) {
 			continue
 		}
 		use := Use{By: "attached to /dev/" + filepath.Base(dir), Writes: attribute(dir, "ro") != "1"}
@@ -216,24 +208,35 @@ func loops(targets []target) (uses Uses) {
 	return uses
 }
 
-// refersTo reports whether path leads to one of the targets. name is the file name that path resolves to. If the name
-// already rules out a match, refersTo skips the stat call, because a stat on a dead network mount never returns.
-func refersTo(path, name string, targets []target) bool {
-	return slices.ContainsFunc(targets, func(t target) bool {
-		if filepath.Base(name) != filepath.Base(t.path) && (!isBlockDevice(t.info) || !strings.HasPrefix(name, "/dev/")) {
-			return false
-		}
-		info, err := os.Stat(path)
-		return err == nil && t.is(info)
-	})
+// nbdThread returns the id of the thread that has connected an NBD device, or "". dir is the sysfs directory of a disk or
+// of a partition.
+func nbdThread(dir string) string {
+	if dir == "" {
+		return ""
+	}
+	if attribute(dir, "partition") != "" {
+		dir = filepath.Dir(dir)
+	}
+	return attribute(dir, "pid")
+}
+
+// servesNBD reports whether a process has the thread that nbdThread has returned. That id is the host's, so inside a
+// container only the program's name shows it.
+func servesNBD(process, thread string) bool {
+	if thread == "" {
+		return false
+	}
+	name := attribute(process, "comm")
+	return slices.Contains(names(process+"/task"), thread) || name == "qemu-nbd" || name == "nbd-client"
 }
 
 // scanLimit bounds the search of /proc, on a machine with millions of open files.
 const scanLimit = 3 * time.Second
 
 // writers returns the processes that have a target open for writing. It returns none if this process is among them,
-// because the process has then inherited the descriptor from a script that intends it to use the file.
-func writers(targets []target) (uses Uses) {
+// because the process has then inherited the descriptor from a script that intends it to use the file. It leaves out
+// the server of an NBD device, which holds the device open only to keep it connected.
+func writers(targets []target, serverThread string) (uses Uses) {
 	if opensForWriting("/proc/self", targets) {
 		return nil
 	}
@@ -242,7 +245,7 @@ func writers(targets []target) (uses Uses) {
 		if _, err := strconv.Atoi(pid); err != nil || time.Now().After(deadline) {
 			continue
 		}
-		if process := "/proc/" + pid; opensForWriting(process, targets) {
+		if process := "/proc/" + pid; opensForWriting(process, targets) && !servesNBD(process, serverThread) {
 			by := fmt.Sprintf("open for writing in process %s (%s)", pid, printable.Line(attribute(process, "comm")))
 			uses = append(uses, Use{By: by, Writes: true})
 		}
@@ -254,11 +257,11 @@ func opensForWriting(process string, targets []target) bool {
 	return slices.ContainsFunc(names(process+"/fd"), func(fd string) bool {
 		link := process + "/fd/" + fd
 		name, err := os.Readlink(link)
-		if err != nil || !refersTo(link, name, targets) {
+		if err != nil || !mayBeTarget(name, targets) {
 			return false
 		}
 		info, err := os.Lstat(link) // the link's mode shows how the file was opened
-		return err == nil && info.Mode()&0o200 != 0
+		return err == nil && info.Mode()&0o200 != 0 && leadsToTarget(link, targets)
 	})
 }
 

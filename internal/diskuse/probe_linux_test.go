@@ -43,7 +43,7 @@ func lockAsQEMU(t *testing.T, path string, offsets ...int64) {
 }
 
 // holdOpen starts a process that is the only one to have a file open.
-func holdOpen(t *testing.T, path string, flag int) {
+func holdOpen(t *testing.T, path string, flag int) (pid int) {
 	cmd, f := exec.Command("sleep", "600"), open(t, path, flag)
 	cmd.ExtraFiles = []*os.File{f}
 	if err := cmd.Start(); err != nil {
@@ -54,6 +54,7 @@ func holdOpen(t *testing.T, path string, flag int) {
 		cmd.Process.Kill()
 		cmd.Wait()
 	})
+	return cmd.Process.Pid
 }
 
 func expect(t *testing.T, path, want string, writes bool) {
@@ -142,10 +143,10 @@ func (d deviceNode) Sys() any        { return &d.stat }
 // A container has its own node for a device of the host.
 func TestNodesOfOneDeviceAreTheSameDisk(t *testing.T) {
 	disk := target{info: deviceNode{stat: syscall.Stat_t{Ino: 1, Rdev: 0x801}}}
-	if !disk.is(deviceNode{stat: syscall.Stat_t{Ino: 2, Rdev: 0x801}}) {
+	if disk.identity() != (target{info: deviceNode{stat: syscall.Stat_t{Ino: 2, Rdev: 0x801}}}).identity() {
 		t.Error("a second node of the device counts as another disk")
 	}
-	if disk.is(deviceNode{stat: syscall.Stat_t{Ino: 1, Rdev: 0x802}}) {
+	if disk.identity() == (target{info: deviceNode{stat: syscall.Stat_t{Ino: 1, Rdev: 0x802}}}).identity() {
 		t.Error("another device counts as the same disk")
 	}
 }
@@ -154,4 +155,49 @@ func TestFileHasNoSectorSize(t *testing.T) {
 	if size := SectorSize(open(t, newImage(t), os.O_RDONLY)); size != 0 {
 		t.Errorf("got sectors of %d bytes", size)
 	}
+}
+
+// The test describes an NBD device as sysfs does, because connecting one needs root and a kernel module.
+func TestServerOfAnNBDDeviceIsNoWriter(t *testing.T) {
+	image, disk := newImage(t), t.TempDir()
+	device, _ := openTarget(image)
+	partition := filepath.Join(disk, "nbd0p1")
+	server := holdOpen(t, image, os.O_RDWR)
+	guest := holdOpen(t, image, os.O_RDWR)
+	if err := errors.Join(os.Mkdir(partition, 0o700), os.WriteFile(partition+"/partition", []byte("1\n"), 0o600),
+		os.WriteFile(disk+"/pid", fmt.Appendln(nil, server), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range []string{disk, partition} {
+		if uses := writers([]target{device}, nbdThread(dir)); len(uses) != 1 || !strings.Contains(uses[0].By, fmt.Sprint(guest)) {
+			t.Errorf("%s: got %+v, want only process %d", dir, uses, guest)
+		}
+	}
+	for _, thread := range names("/proc/self/task") { // qemu-nbd does not connect in its main thread
+		if !servesNBD("/proc/self", thread) {
+			t.Errorf("thread %s is not found in its process", thread)
+		}
+	}
+}
+
+const mountTable = `2 1 0:40 / /mnt/a\040b rw - nfs server:/ rw
+1 0 8:1 / / rw - ext4 /dev/sda1 rw
+3 2 0:41 / /mnt/a\040b rw - fuse dead rw
+`
+
+func TestFileSystemOf(t *testing.T) {
+	for path, want := range map[string]string{"/disk": "8:1", "/mnt/a b/disk": "0:41", "/mnt/a b": "0:41", "/mnt/a bc": "8:1"} {
+		if got := fileSystemOf(mountTable, path); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+}
+
+func FuzzFileSystemOf(f *testing.F) {
+	f.Add(mountTable, "/mnt/a b/disk")
+	f.Fuzz(func(t *testing.T, table, path string) {
+		if got := fileSystemOf(table, path); !strings.Contains(table, got) {
+			t.Errorf("%q is not in the table", got)
+		}
+	})
 }
