@@ -35,6 +35,9 @@ func Settings() []Setting {
 	text := func(f func(*Options) *string) func(*Options, string) error {
 		return func(o *Options, v string) error { *f(o) = v; return nil }
 	}
+	choice := func(f func(*Options) *string) func(*Options, string) error {
+		return func(o *Options, v string) error { *f(o) = strings.ToLower(v); return nil }
+	}
 	return []Setting{
 		{"data", "data directory of the node", text(func(o *Options) *string { return &o.Data })},
 		{"region", "the node's region", text(func(o *Options) *string { return &o.Region })},
@@ -50,7 +53,7 @@ func Settings() []Setting {
 		{"gossip-listen", "host:port for gossip", text(func(o *Options) *string { return &o.Gossip.Listen })},
 		{"gossip-advertise", "gossip host:port advertised to other nodes", text(func(o *Options) *string { return &o.Gossip.Advertise })},
 		{"bootstrap", "bootstrap a new cluster with this node (true or false)", func(o *Options, v string) (err error) {
-			o.Cluster.Bootstrap, err = strconv.ParseBool(v)
+			o.Cluster.Bootstrap, err = textinput.ParseBool(v)
 			return err
 		}},
 		{"join", "host:port of nodes to join through, comma separated", func(o *Options, v string) error {
@@ -109,9 +112,9 @@ func Settings() []Setting {
 				return err
 			}},
 		{"deltas-mode", "delta compression on the wire: auto (on slow links), always or never",
-			text(func(o *Options) *string { return &o.Deltas.Mode })},
-		{"log-level", "log level: debug, info, warn or error", text(func(o *Options) *string { return &o.Log.Level })},
-		{"log-format", "log format: text or json", text(func(o *Options) *string { return &o.Log.Format })},
+			choice(func(o *Options) *string { return &o.Deltas.Mode })},
+		{"log-level", "log level: debug, info, warn or error", choice(func(o *Options) *string { return &o.Log.Level })},
+		{"log-format", "log format: text or json", choice(func(o *Options) *string { return &o.Log.Format })},
 		{"debug-listen", "pprof listener: unix:/PATH or a loopback IP:PORT", text(func(o *Options) *string { return &o.Debug.Listen })},
 	}
 }

@@ -135,8 +135,10 @@ func (f *storeFlags) parseStore(text string) (config.Store, error) {
 	c.Bucket, c.Prefix, _ = strings.Cut(strings.TrimRight(path, "/"), "/")
 	c.Endpoint = cmp.Or(c.Endpoint, input.Getenv("AWS_ENDPOINT_URL_S3", ""), input.Getenv("AWS_ENDPOINT_URL", ""))
 	c.Region = cmp.Or(c.Region, input.Getenv("AWS_REGION", ""), input.Getenv("AWS_DEFAULT_REGION", ""))
-	c.CAFile = cmp.Or(c.CAFile, input.Getenv("AWS_CA_BUNDLE", ""))
-	c.Insecure = strings.HasPrefix(c.Endpoint, "http://")
+	c.Insecure = strings.HasPrefix(strings.ToLower(c.Endpoint), "http://")
+	if !c.Insecure { // the shell's bundle is meant for whichever endpoints use TLS
+		c.CAFile = cmp.Or(c.CAFile, input.Getenv("AWS_CA_BUNDLE", ""))
+	}
 	if c.Endpoint == "" {
 		return config.Store{}, clierr.Usagef("--store %s: name its service with --s3-endpoint, such as https://s3.amazonaws.com", text)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -153,6 +154,26 @@ func (f durationFlag) Set(text string) error {
 func (f durationFlag) String() string {
 	d, _ := time.ParseDuration(f.Value.String()) // written by time.Duration.String
 	return textinput.FormatDuration(d)
+}
+
+// acceptYesAndNo makes a boolean flag accept the same words as the configuration file.
+func acceptYesAndNo(flag *pflag.Flag) {
+	if flag.Value.Type() == "bool" {
+		flag.Value = boolFlag{flag.Value}
+	}
+}
+
+type boolFlag struct{ pflag.Value }
+
+// IsBoolFlag makes pflag leave the default false out of the help.
+func (boolFlag) IsBoolFlag() bool { return true }
+
+func (f boolFlag) Set(text string) error {
+	value, err := textinput.ParseBool(text)
+	if err != nil {
+		return err
+	}
+	return f.Value.Set(strconv.FormatBool(value))
 }
 
 // acceptAnyCase makes the enumerated flags of a command accept their values in any case.

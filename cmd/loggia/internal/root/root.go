@@ -99,6 +99,7 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 	applyConventions(ui, root)
 	wrapArgs(root)
 	visitFlags(root, acceptDays)
+	visitFlags(root, acceptYesAndNo)
 	visitFlags(root, countDroppedValues)
 	f.VisitAll(countDroppedValues)
 	addProfiling(root, profileDir)
