@@ -61,7 +61,11 @@ peers)
   ;;
 links)
   s5cmd=$(scripts/conda.sh s5cmd=2.3.0)/s5cmd
-  compare -s5cmd "$s5cmd" -out "$BENCH_OUT/$name" "$@"
+  if [[ $* != *-links* || $* == *debian* ]]; then
+    scripts/setup.sh demo
+    scripts/images.sh - v1
+  fi
+  compare -s5cmd "$s5cmd" -image "$LOGGIA_IMAGES/v1.raw" -out "$BENCH_OUT/$name" "$@"
   ;;
 delta)
   scripts/setup.sh demo

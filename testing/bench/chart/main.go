@@ -40,10 +40,12 @@ var copyJobs = []struct{ name, label string }{
 }
 
 var linkTitles = map[string]string{
-	"long":  "200 ms round trip",
-	"cloud": "40 ms round trip",
-	"lossy": "20 Mbit/s with 1% loss",
-	"near":  "Loopback",
+	"long":   "200 ms round trip, random data",
+	"cloud":  "40 ms round trip, random data",
+	"lossy":  "20 Mbit/s with 1% loss, random data",
+	"near":   "Loopback, random data",
+	"busy":   "200 ms round trip, busy machine, random data",
+	"debian": "40 ms round trip, Debian image (for s5cmd, its zstd file)",
 }
 
 func main() {
@@ -92,7 +94,7 @@ func links(all []result) (panels []panel) {
 		}
 		seen = append(seen, r.Link)
 
-		p := panel{title: linkTitles[r.Link] + ", random data, beside s5cmd"}
+		p := panel{title: linkTitles[r.Link] + ", beside s5cmd"}
 		for _, job := range measure.LinkJobs {
 			own := median(all, result{Link: r.Link, Program: "loggia", Job: job.Name})
 			p.add(job.Name, own, median(all, result{Link: r.Link, Program: "s5cmd", Job: job.Peer}))

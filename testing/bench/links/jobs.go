@@ -37,9 +37,19 @@ func (b *bench) measure(ctx context.Context, l link, program string) error {
 }
 
 func (r round) run(ctx context.Context) error {
-	if err := disks.Random(r.image, r.link.mib<<20, 1); err != nil {
+	if r.link.mib == 0 {
+		r.image = r.debian
+	} else if err := disks.Random(r.image, r.link.mib<<20, 1); err != nil {
 		return err
 	}
+	if r.link.busy {
+		stop, err := occupyCores(ctx)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+
 	// Each node has its bucket beside it, and is far from the client and from the other node.
 	err := r.withCluster(ctx, clusterlab.Options{Regions: []string{"west", "east"}, Extra: []string{"client"}}, r.farNode)
 	if err != nil {
@@ -47,6 +57,14 @@ func (r round) run(ctx context.Context) error {
 	}
 	// The node is beside the client, and the bucket is far from both.
 	return r.withCluster(ctx, clusterlab.Options{Regions: []string{"south"}, Extra: []string{"bucket"}, S3In: "bucket"}, r.farBucket)
+}
+
+// input returns the file that a program transfers.
+func (r round) input(program string) string {
+	if program == s5cmd && r.link.mib == 0 {
+		return r.compressed
+	}
+	return r.image
 }
 
 func (r round) withCluster(ctx context.Context, o clusterlab.Options, jobs func(context.Context, *clusterlab.Cluster) error) (err error) {
@@ -82,7 +100,7 @@ func (r round) farNode(ctx context.Context, c *clusterlab.Cluster) error {
 
 // pipe copies the image from the bucket in west to that in east, on east's machine, as a replication does.
 func (r round) pipe(ctx context.Context, c *clusterlab.Cluster) error {
-	if out, err := r.s5cmdAt(ctx, c, "west", "west", "cp", r.image, object(c, "west")).CombinedOutput(); err != nil {
+	if out, err := r.s5cmdAt(ctx, c, "west", "west", "cp", r.input(s5cmd), object(c, "west")).CombinedOutput(); err != nil {
 		return fmt.Errorf("s5cmd cp: %w: %s", err, out)
 	}
 	from := r.s5cmdAt(ctx, c, "east", "west", "cat", "--concurrency", "16", "--part-size", "16", object(c, "west"))
@@ -134,7 +152,7 @@ func (r round) farBucket(ctx context.Context, c *clusterlab.Cluster) error {
 	cp := func(from, to, connections, partMiB string) *exec.Cmd {
 		return r.s5cmdAt(ctx, c, "south", "south", "cp", "--concurrency", connections, "--part-size", partMiB, from, to)
 	}
-	if err := r.time(ctx, measure.Probe{}, s5cmd, measure.Upload, cp(r.image, object, "16", "16")); err != nil {
+	if err := r.time(ctx, measure.Probe{}, s5cmd, measure.Upload, cp(r.input(s5cmd), object, "16", "16")); err != nil {
 		return err
 	}
 	if err := r.fetch(ctx, measure.Probe{}, s5cmd, measure.Download, cp(object, r.copy, "16", "16")); err != nil || r.link.tcpBuffer == 0 {
@@ -158,7 +176,7 @@ func (r round) fetch(ctx context.Context, probe measure.Probe, program, job stri
 	if err := r.time(ctx, probe, program, job, cmd); err != nil {
 		return err
 	}
-	if out, err := exec.CommandContext(ctx, "cmp", r.image, r.copy).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "cmp", r.input(program), r.copy).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", job, err, out)
 	}
 	return os.Remove(r.copy)

@@ -22,7 +22,8 @@ type link struct {
 	rtt      time.Duration
 	rateMbit int
 	loss     float64
-	mib      int64 // size of the image
+	mib      int64 // size of an image of random data; 0 selects the Debian image
+	busy     bool  // work of the lowest priority runs on every core
 
 	tcpBuffer int // limits each connection, whose rate is then measured too; 0: the kernel's default
 }
@@ -32,6 +33,8 @@ var links = []link{
 	{name: "cloud", rtt: 40 * time.Millisecond, mib: 1024, tcpBuffer: 7 << 20},
 	{name: "lossy", rtt: 40 * time.Millisecond, rateMbit: 20, loss: 0.01, mib: 16},
 	{name: "near", mib: 1024},
+	{name: "busy", rtt: 200 * time.Millisecond, mib: 1024, busy: true},
+	{name: "debian", rtt: 40 * time.Millisecond},
 }
 
 // The programs that are compared.
@@ -43,6 +46,7 @@ const (
 
 type bench struct {
 	loggia, baseline, s5cmd, out, work string
+	debian, compressed                 string // the Debian image, and its zstd file for s5cmd
 	reps                               int
 	mib                                int64
 
@@ -66,13 +70,14 @@ func main() {
 	flag.StringVar(&b.s5cmd, "s5cmd", "s5cmd", "the binary of s5cmd")
 	flag.StringVar(&b.out, "out", "bin/bench/links", "directory for links.json")
 	flag.StringVar(&b.work, "work", "/dev/shm", "directory for the image and the buckets, with room for 5 times the image")
+	flag.StringVar(&b.debian, "image", "", "the raw Debian image, for the link debian")
 	flag.IntVar(&b.reps, "reps", 3, "repetitions")
-	flag.Int64Var(&b.mib, "mib", 0, "size of the image, which does not compress; 0: the link's default")
+	flag.Int64Var(&b.mib, "mib", 0, "size of the images of random data; 0: the link's default")
 	flag.Func("also", "a further binary, whose times are shown but not judged; repeatable", func(path string) error {
 		b.others = append(b.others, path)
 		return nil
 	})
-	names := flag.String("links", "long,cloud,lossy,near", "the links to measure")
+	names := flag.String("links", "long,cloud,lossy,near,busy,debian", "the links to measure")
 	clusterlab.Main("links", func(ctx context.Context) error {
 		flag.Parse()
 		return b.run(ctx, strings.Split(*names, ","))
@@ -87,7 +92,7 @@ func (b *bench) run(ctx context.Context, names []string) (err error) {
 	for _, name := range names {
 		i := slices.IndexFunc(links, func(l link) bool { return l.name == name })
 		if i < 0 {
-			return fmt.Errorf("-links: no link %q; choose from long, cloud, lossy and near", name)
+			return fmt.Errorf("-links: no link %q; choose from long, cloud, lossy, near, busy and debian", name)
 		}
 		chosen = append(chosen, links[i])
 	}
@@ -105,8 +110,16 @@ func (b *bench) run(ctx context.Context, names []string) (err error) {
 		b.binaries[path] = path
 	}
 
+	if slices.ContainsFunc(chosen, func(l link) bool { return l.mib == 0 }) {
+		b.compressed = filepath.Join(b.work, fmt.Sprintf("loggia-links-%d.zst", os.Getpid()))
+		defer os.Remove(b.compressed)
+		if err := b.compressDebian(ctx); err != nil {
+			return err
+		}
+	}
+
 	for _, l := range chosen {
-		if b.mib > 0 {
+		if b.mib > 0 && l.mib > 0 {
 			l.mib = b.mib
 		}
 		for range b.reps {

@@ -45,7 +45,11 @@ func (b *bench) allCPU(l link, program string) (all []float64) {
 }
 
 func (b *bench) report(l link, verdicts *measure.Verdicts) error {
-	fmt.Printf("\n%s link: %d MiB, round trip %s; medians of %d\n", l.name, l.mib, l.rtt, b.reps)
+	data := fmt.Sprintf("%d MiB", l.mib)
+	if l.mib == 0 {
+		data = "the Debian image"
+	}
+	fmt.Printf("\n%s link: %s, round trip %s; medians of %d\n", l.name, data, l.rtt, b.reps)
 	table := measure.Table{Head: []string{"job", "s", "of s5cmd", "release: s", "of s5cmd", "CPU-s", "release", "command MiB", "node MiB"}}
 	for _, other := range b.others {
 		table.Head = append(table.Head, filepath.Base(other)+": s")
@@ -70,6 +74,8 @@ func (b *bench) report(l link, verdicts *measure.Verdicts) error {
 		switch {
 		case l.loss > 0:
 			verdicts.OfRelease(name+": time", times, timesBefore, measure.Steady, measure.Seconds)
+		case l.mib == 0: // s5cmd neither compresses nor decompresses, so its time is no goal
+			verdicts.OfRelease(name+": time", times, timesBefore, measure.Repeated, measure.Seconds)
 		case l.rtt > 0:
 			verdicts.OfRelease(name+": time", times, timesBefore, measure.Repeated, measure.Seconds)
 			verdicts.Goal(name+": time relative to s5cmd", took/peer, goalOfS5cmd, "")
