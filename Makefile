@@ -234,14 +234,15 @@ test-windows: build ## the client's tests and a release's life cycle with loggia
 	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) scripts/test-windows.sh
 
 test-emulated: build ## the arm64 binary and each SHA-256 kernel beside the last release; the digest tests on older CPUs, in QEMU
-	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) testing/services/emulated.sh
+	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) testing/services/emulated.sh $(VARIANTS)
 
 test-images: ## read Debian images as qemu-img converts them (root)
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2 qcow2 vhd
 	$(GO) test -tags realimages -count=1 -run '^TestRealImages$$' ./diskformat
 
-test-devices: ## pull to a real block device (root)
+test-devices: ## pull to a real block device, and probe disks in use (root)
+	@scripts/setup.sh test
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull ./internal/diskuse
 
 test-mounts: build ## a version's life on sshfs, and pulls to an rclone mount (root)

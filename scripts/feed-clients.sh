@@ -14,18 +14,7 @@ flock 8
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-# Package lists of our own, with backports (Debian 12 has Incus only there), leave the system's configuration alone.
-apt=(apt-get -qq -o Dir::Etc::SourceList="$work/sources.list" -o Dir::Etc::SourceParts=- -o Dir::State::Lists="$work/lists"
-  -o Dir::Cache="$work/cache" -o APT::Sandbox::User="$(id -un)")
-update() {
-  local release mirror
-  release=$(. /etc/os-release && echo "$VERSION_CODENAME")
-  # shellcheck disable=SC2016 # apt expands the variable
-  mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $release" | sed -n 1p)
-  printf 'deb %s %s main\n' "$mirror" "$release" "$mirror" "$release-backports" >"$work/sources.list"
-  mkdir -p "$work/lists/partial" "$work/cache"
-  "${apt[@]}" update
-}
+. "$(dirname "$0")/backports.sh" # Debian 12 has Incus only there
 
 # unpack PACKAGE PROGRAM...
 unpack() {

@@ -1,36 +1,60 @@
 #!/usr/bin/env bash
-# Checks that every way to compute SHA-256 stores the same data: each kernel of this CPU, the arm64 build and the last
-# release. It also runs the digest tests on emulated CPUs. It needs an amd64 machine, and uses 4 loopback ports from BASE_PORT.
+# Checks that every way to compute SHA-256 stores the same data: each kernel, the arm64 build and the last release. It also
+# runs the digest tests on emulated CPUs. It needs an amd64 machine, and uses 4 loopback ports from BASE_PORT.
+#
+#   emulated.sh [arm64|sha|avx512|avx2|scalar]...     (default: all)
 . "$(dirname "$0")/lib.sh"
 port=${BASE_PORT:-26300}
 go=${GO:-go}
+(($#)) || set -- arm64 sha avx512 avx2 scalar
 "$repo/scripts/setup.sh" emulated
 
 step "build"
 "$go" -C "$repo" test -c -o "$work/digest.test" ./internal/digest
-GOARCH=arm64 "$go" -C "$repo" test -c -o "$work/digest-arm64.test" ./internal/digest
-GOARCH=arm64 "$go" -C "$repo" build -o "$work/loggia-arm64" ./cmd/loggia
 "$go" -C "$("$repo/scripts/release-source.sh")" build -o "$work/loggia-release" ./cmd/loggia
 cd "$work"
-export XDG_CONFIG_HOME=$work/xdg XDG_STATE_HOME=$work/xdg XDG_CACHE_HOME=$work/xdg
 
-step "the digest tests on CPUs without AVX, without AVX2, without AVX-512, and on arm64"
+step "the digest tests on CPUs without AVX, without AVX2 and without AVX-512"
 prints 'kernels: \[scalar\]' qemu-x86_64-static -cpu Nehalem digest.test -test.v
 prints 'kernels: \[scalar\]' qemu-x86_64-static -cpu SandyBridge digest.test -test.v
 prints 'kernels: \[avx2 scalar\]' qemu-x86_64-static -cpu Haswell digest.test -test.v
-prints 'kernels: \[scalar\]' qemu-aarch64-static digest-arm64.test -test.v
 refuses 'LOGGIA_HASH_KERNEL: "avx2"' env LOGGIA_HASH_KERNEL=avx2 qemu-x86_64-static -cpu Nehalem "$LOGGIA" context list
 
 # A variant is a program that runs Loggia in one way.
 variant() { printf '#!/bin/sh\nexec %s "$@"\n' "$2" >"$1" && chmod +x "$1"; }
 variant release "$work/loggia-release"
-variant arm64 "qemu-aarch64-static $work/loggia-arm64"
-variants=(arm64)
-for kernel in sha avx512 avx2 scalar; do
-  variant "$kernel" "env LOGGIA_HASH_KERNEL=$kernel $LOGGIA"
-  if "./$kernel" context list &>/dev/null; then variants+=("$kernel"); else echo "this CPU lacks the kernel $kernel"; fi
+variants=()
+for name; do
+  case $name in
+  arm64)
+    step "the digest tests on arm64"
+    GOARCH=arm64 "$go" -C "$repo" test -c -o "$work/digest-arm64.test" ./internal/digest
+    GOARCH=arm64 "$go" -C "$repo" build -o "$work/loggia-arm64" ./cmd/loggia
+    prints 'kernels: \[scalar\]' qemu-aarch64-static digest-arm64.test -test.v
+    variant arm64 "qemu-aarch64-static $work/loggia-arm64"
+    ;;
+  sha)
+    step "the digest tests on a CPU with the SHA extensions"
+    qemu=$("$repo/scripts/qemu-sha.sh")
+    prints 'kernels: \[sha scalar\]' "$qemu" -cpu max,-avx2 digest.test -test.v
+    emulator="$qemu -cpu max,-avx2"
+    if grep -qw sha_ni /proc/cpuinfo; then emulator=; fi
+    variant sha "env LOGGIA_HASH_KERNEL=sha $emulator $LOGGIA"
+    ;;
+  avx512 | avx2 | scalar)
+    variant "$name" "env LOGGIA_HASH_KERNEL=$name $LOGGIA"
+    if ! XDG_CONFIG_HOME=$work/xdg "./$name" context list &>/dev/null; then
+      [[ $name != scalar ]] || fail "the kernel scalar does not run"
+      echo "this CPU lacks the kernel $name"
+      continue
+    fi
+    ;;
+  *) fail "no variant '$name'; choose from arm64, sha, avx512, avx2 and scalar" ;;
+  esac
+  variants+=("$name")
 done
-((${#variants[@]} > 1)) || fail "no kernel runs"
+((${#variants[@]})) || fail "no variant runs"
+export XDG_CONFIG_HOME=$work/xdg XDG_STATE_HOME=$work/xdg XDG_CACHE_HOME=$work/xdg
 
 # The disks have compressible and random data, repeated chunks and holes. The second is an update of the first.
 head -c 3M /dev/urandom >random
@@ -77,6 +101,7 @@ exchange() {
 for name in "${variants[@]}"; do
   step "$name publishes, and the last release reads"
   cluster "$name" "$name" &>>cli.log
+  [[ $name == arm64 ]] || prints "sha256=$name\b" cat west.log
   exchange "$name" release &>>cli.log
 
   step "the last release publishes, and $name reads"
