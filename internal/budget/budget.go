@@ -107,7 +107,7 @@ func (b *Budget) Connections(most int) int {
 
 // NewLink returns a link whose window starts at floor, and can widen as far as the cores and connections allow.
 func (b *Budget) NewLink(floor int) *inflight.Link {
-	o := inflight.Options{Floor: floor, Cores: b.Cores(), Ceiling: b.Connections(min(inflight.Max, requestsPerCore*b.Cores()))}
+	o := inflight.Options{Floor: floor, Ceiling: b.Connections(min(inflight.Max, requestsPerCore*b.Cores()))}
 	if b != nil {
 		o.CPU = b.limits.CPU
 	}

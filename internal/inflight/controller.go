@@ -13,9 +13,9 @@ const (
 	minUsefulShare  = 0.7
 	minUsefulFloors = 1.25
 
-	// On a near link, a window widens by at most one request for each core in stepTime, and on others faster in proportion
-	// to the latency. Few cores are soon the limit, and small steps show that before many connections have been opened.
-	stepTime = 400 * time.Millisecond
+	// On a long link, requests mostly wait. Each waitStep of latency beyond longLatency allows one on busy cores at once.
+	longLatency = 80 * time.Millisecond
+	waitStep    = 10 * time.Millisecond
 
 	// Each request beyond the floor needs every connection to carry ratePerExtra bytes per second, or tripBytesPerExtra in
 	// each round trip. Transfers that compete for a link see the same rate, so they stop at the same window instead of
@@ -46,15 +46,14 @@ const (
 // controller sizes a window by the effect of its requests.
 //
 // It knows the best rate that one request has had. The throughput divided by that rate is the number of useful requests.
-// While that number rises with the window, the window widens. If the link or a machine is the limit, it stays the same, and
-// so does the window.
+// While that number rises with the window, the window doubles. On a full link it stays the same, and so does the window.
 type controller struct {
 	floor, ceiling float64 // 0 selects the default
-	cores          float64 // 0 if unknown
 	extra          float64 // requests beyond the floor
 
-	rate float64 // bytes per second of one request in the last round
-	best float64 // the highest rate since the window was last at the floor
+	rate    float64 // bytes per second of one request in the last round
+	best    float64 // the highest rate since the window was last at the floor
+	scaling scaling
 
 	heldSince time.Time // when a round last justified the current size
 	wanted    float64   // the highest extra that a round has justified since
@@ -67,8 +66,7 @@ type controller struct {
 	nextTrial    time.Time
 	inTrial      bool
 
-	plateau plateau
-	slow    slowLink
+	slow slowLink
 }
 
 // window returns the number of requests for a transfer with its own floor.
@@ -82,7 +80,6 @@ func (c *controller) window(floor int) int {
 
 // resume keeps the window of a link that has been unused, until new rounds have judged it.
 func (c *controller) resume(now time.Time) {
-	c.plateau = plateau{}
 	c.heldSince = now
 	c.nextTrial = now.Add(trialInterval)
 }
@@ -116,11 +113,8 @@ func (c *controller) update(now time.Time, m measurement, open int, latency time
 	}
 	if c.extra > 0 && (c.inTrial && faster || !c.inTrial && now.After(c.nextTrial)) {
 		c.inTrial = true
-		c.narrow(now, trialShare*useful-floor, open)
+		c.narrow(now, min(c.extra, trialShare*useful-floor), open)
 		return
-	}
-	if settled && !c.inTrial {
-		c.plateau.update(now, m, c.best, floor, max(minPeriod, holdTrips*latency))
 	}
 	if c.extra == 0 || c.inTrial {
 		c.inTrial = false
@@ -130,14 +124,16 @@ func (c *controller) update(now time.Time, m measurement, open int, latency time
 	if useful >= gain*floor*minUsefulShare {
 		c.retryPause = 0
 	}
-	wanted := c.justified(floor, useful, m, latency)
-	if limit := c.plateau.limit; limit > 0 {
-		wanted = min(wanted, limit-floor)
-		if c.extra > limit-floor {
-			c.shrink(now, limit-floor, open)
-		}
+	c.scaling.update(m, c.extra == 0)
+	step := c.step(floor, m, latency)
+	if !settled {
+		step = max(0, step) // the round does not show the last step yet
 	}
-	c.follow(now, wanted, max(minHold, holdTrips*latency), open, c.step(floor, m, latency))
+	wanted := c.justified(floor, useful, m, latency)
+	if min(step, wanted-c.extra) > (floor+c.extra)*max(0, c.scaling.growth(m)) {
+		c.scaling.kept = 0 // the window outruns the evidence
+	}
+	c.follow(now, wanted, max(minHold, holdTrips*latency), open, step)
 }
 
 // justified returns how many requests beyond the floor a round has justified.
@@ -149,16 +145,24 @@ func (c *controller) justified(floor, useful float64, m measurement, latency tim
 	return max(0, min(gain*useful-floor, fair, cmp.Or(c.ceiling, Max)-floor))
 }
 
-// step returns how many requests the window may gain after a round.
+// step returns how many requests the window may gain after a round. It is negative if many of them are of no use, and
+// take CPU time that is scarce.
+//
+// If 28% of the cores are idle, one round is enough to double the window. With fewer, a useless request would slow down
+// the transfer, so the effect must have lasted.
 func (c *controller) step(floor float64, m measurement, latency time.Duration) float64 {
-	perCore := float64(m.took) / float64(stepTime) * max(1, float64(latency)/float64(nearLatency))
-	return min((gain-1)*(floor+c.extra), cmp.Or(c.cores, Max)*perCore)
+	growth := max(4*(m.idle-busyIdle), c.scaling.growth(m))
+	size := floor + c.extra
+	waiting := float64(latency-longLatency) / float64(waitStep)
+	return min((gain-1)*size, max(growth*size, max(0, waiting)-c.extra))
 }
 
-// follow widens the window toward wanted by at most step, and narrows it after hold.
+// follow widens the window toward wanted by at most step. It narrows it by a negative step at once, and to wanted after hold.
 func (c *controller) follow(now time.Time, wanted float64, hold time.Duration, open int, step float64) {
 	c.wanted = max(c.wanted, wanted)
 	switch {
+	case step < 0:
+		c.narrow(now, c.extra+step, open)
 	case wanted >= c.extra:
 		c.extra = min(wanted, c.extra+step)
 		c.heldSince = now
@@ -172,15 +176,13 @@ func (c *controller) follow(now time.Time, wanted float64, hold time.Duration, o
 	}
 }
 
-// narrow is shrink, and also starts a new time for which the window keeps its size.
 func (c *controller) narrow(now time.Time, extra float64, open int) {
-	c.shrink(now, extra, open)
+	c.extra = max(0, extra)
+	if c.extra == 0 {
+		c.scaling = scaling{}
+	}
 	c.heldSince = now
 	c.wanted = 0
-}
-
-func (c *controller) shrink(now time.Time, extra float64, open int) {
-	c.extra = max(0, min(c.extra, extra))
 	c.narrowed = now
 	c.draining = open
 }

@@ -51,6 +51,8 @@ func TestWindowsFollowTheirEffect(t *testing.T) {
 		"200 ms, 64 cores":           {path: long, cores: 64, rate: 600, requests: 64},
 		"200 ms, batch work":         {path: long, cores: 64, batch: true, rate: 600, requests: 64},
 		"200 ms, busy cores":         {path: long, cores: 2, foreign: 1, rate: 90, requests: 20},
+		"40 ms, batch work":          {path: cloud, cores: 16, batch: true, rate: 1100, requests: 48},
+		"near, batch work":           {path: nearPath, cores: 16, batch: true, rate: 1100, requests: 36},
 		"200 ms, little memory":      {path: long, cores: 64, memory: 32 << 20, rate: 135, requests: 14},
 		"200 ms, a request limit":    {path: limited(long, 10), cores: 64, rate: 75, requests: 10},
 		"near, a limit of 2":         {path: limited(nearPath, 2), cores: 16, rate: 120, requests: 3},

@@ -20,12 +20,11 @@ const (
 type Options struct {
 	Floor   int // requests that the link starts with; 0 means Usual
 	Ceiling int // 0 means Max
-	Cores   int // of the process; few cores widen a window in smaller steps; 0 if unknown
 	CPU     CPU // nil assumes idle cores
 }
 
-// CPU measures the load of the cores that the process may use. The load shows whether a slow response may have waited
-// for a core rather than for the network. It does not limit a window, because other work may give way to a transfer.
+// CPU measures the load of the cores that the process may use. Under load, a window needs more evidence to widen, and a
+// slow response may have waited for a core rather than for the network.
 type CPU interface {
 	// Watch starts a measurement. Its result returns the share of the cores that has been idle since, from 0 to 1.
 	Watch() (idle func() float64)
@@ -45,7 +44,7 @@ type Link struct {
 
 // NewLink returns a link that has measured nothing.
 func NewLink(o Options) *Link {
-	return &Link{cpu: o.CPU, control: controller{floor: float64(o.Floor), ceiling: float64(o.Ceiling), cores: float64(o.Cores)}}
+	return &Link{cpu: o.CPU, control: controller{floor: float64(o.Floor), ceiling: float64(o.Ceiling)}}
 }
 
 // Requests returns the window of a transfer whose own floor is near. It is below near only while the server refuses

@@ -35,7 +35,7 @@ type machine struct {
 	path
 	cores   int
 	foreign float64 // the share of the cores that other processes use
-	batch   bool    // work of the lowest priority uses all CPU time that is left
+	batch   bool    // other work gives way to the transfers, but leaves no core idle
 	upload  bool    // requests report their bytes only at the end
 
 	budget    *budget.Budget

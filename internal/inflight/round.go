@@ -23,7 +23,6 @@ type round struct {
 // measurement is the result of a round.
 type measurement struct {
 	took     time.Duration // time with open requests
-	bytes    float64       // delivered
 	requests float64       // mean number in flight
 	rate     float64       // bytes per second of one request
 	wait     time.Duration // mean time between two deliveries of one request
@@ -72,7 +71,6 @@ func (r *round) requests() float64 { return float64(r.requestTime) / float64(r.a
 func (r *round) result() measurement {
 	m := measurement{
 		took:     r.active,
-		bytes:    float64(r.bytes),
 		requests: r.requests(),
 		rate:     float64(r.bytes) / max(r.requestTime, r.waited).Seconds(),
 		wait:     r.waited / time.Duration(r.deliveries),
