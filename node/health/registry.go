@@ -216,6 +216,14 @@ var (
 		Runbook:  monitoring + "reads-of-a-store-fail-or-are-slow",
 		reach:    sameStore,
 	})
+	WritesFail = register(Kind{
+		Code:     "writes-fail",
+		Check:    "store-writes",
+		Severity: failed,
+		Meaning:  "One node cannot write to a store that others can",
+		Runbook:  stores + "one-node-cannot-write",
+		reach:    sameStore,
+	})
 	ReadsSlow = register(Kind{
 		Code:     "reads-slow",
 		Check:    "store-reads",
@@ -231,6 +239,13 @@ var (
 		Runbook:  "operations/encryption.md#when-a-key-is-unavailable",
 		Alert:    "LoggiaEncryptionKeyUnavailable",
 		reach:    sameRegion,
+	})
+	RegionPaused = register(Kind{
+		Code:     "region-paused",
+		Check:    "pause",
+		Severity: warning,
+		Meaning:  "All replication into a region is paused",
+		Runbook:  "operations/sites.md#pause-a-region",
 	})
 	DrainBlocked = register(Kind{
 		Code:     "drain-blocked",

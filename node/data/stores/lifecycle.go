@@ -129,7 +129,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	watcher.Go(func() { s.reads.watch(watching) })
 	m.readGuards.Store(s.id, s.reads)
 	defer m.readGuards.Delete(s.id)
-	monitored := monitoredStore{s.store, string(m.o.Region) + "/" + c.Name, s.reads}
+	monitored := monitoredStore{s.store, string(m.o.Region) + "/" + c.Name, s.reads, s.writes}
 	known := m.o.State.View().Store(s.id) != nil
 	if known { // reads must not wait for a leader
 		m.o.Ready(s.id, monitored)

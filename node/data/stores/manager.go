@@ -68,7 +68,7 @@ type Manager struct {
 	newerSegments sync.Map // store id to *newerSegment
 	inUse         sync.Map // store id to blobstore.Store, for SeesProbe
 	readGuards    sync.Map // store id to *readGuard, while it is in service
-	overruled     sync.Map // store id to why this node cannot read it, while another node can
+	overruled     sync.Map // store id to its ownFailure
 	refusals      sync.Map // store name to the error that keeps it out of service until the process ends
 }
 
@@ -203,7 +203,7 @@ func (m *Manager) register(ctx context.Context, c config.Store, s *store) error 
 		Location:  location(c),
 		State:     st,
 		Reason:    reason,
-		Capacity:  capacity,
+		Capacity:  m.reportable(capacity),
 		Abilities: abilities,
 		Checked:   time.Now(),
 	}
@@ -263,6 +263,7 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 	if row := m.o.State.View().Store(s.id); row != nil {
 		reported.State = row.State
 		reported.Reason = row.Reason
+		reported.Capacity = row.Capacity
 	}
 
 	for {
@@ -281,20 +282,25 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 		if row == nil {
 			continue
 		}
-		if st, reason, _ := s.health(); isDown(st) && reported.overruled(row) {
-			m.overruled.Store(s.id, reason)
+		st, reason, capacity := s.health()
+		if s.overruled(row, reported) {
+			m.overruled.Store(s.id, ownFailure{st, reason})
 			continue
 		}
 		m.overruled.Delete(s.id)
-		if comparing && !s.disputes(ctx, row, reported) {
+		due = due || comparing && st == row.State && spaceChanged(reported.Capacity, m.reportable(capacity))
+		if comparing && !due && !s.disputes(ctx, row) {
 			continue
 		}
 		if due || comparing {
 			reported.State = ""
 		}
 
-		st, reason, capacity := s.health()
+		st, reason, capacity = s.health()
 		if reported.State == "" && st == gallery.StoreOK && row.State == gallery.StoreFull {
+			if len(row.Nodes) > 1 {
+				s.writes.enlargeTest()
+			}
 			_ = s.writes.test(ctx) // another node may have seen a write fail
 			s.writes.testDue.Poke()
 			st, reason, capacity = s.health()
@@ -304,7 +310,7 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 			continue
 		}
 
-		report := command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: capacity}
+		report := command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: m.reportable(capacity)}
 		if _, err := m.o.Reports.Report(ctx, &report); err != nil {
 			m.o.Log.Warn("failed to report the store's state", "id", s.id, "state", st, "error", err)
 			t.Reset(reportRetry)
@@ -328,6 +334,9 @@ func (s *store) health() (gallery.StoreState, string, gallery.Capacity) {
 // health converts the monitored state of a store to its form in the cluster state.
 func health(s reserve.State) (gallery.StoreState, string, gallery.Capacity) {
 	capacity := gallery.Capacity{Total: max(0, s.Capacity.Total), Free: max(0, s.Capacity.Free)}
+	if s.Capacity.Known {
+		capacity.Reserve = s.Floor
+	}
 	reason := gallery.ErrorText(s.Err)
 	switch s.Status {
 	case reserve.Full:

@@ -17,16 +17,28 @@ import (
 // monitoredStore is a store in service, with what this node has seen of it.
 type monitoredStore struct {
 	*compose.Store
-	path  string // REGION/NAME
-	reads *readGuard
+	path   string // REGION/NAME
+	reads  *readGuard
+	writes *writeGuard
+}
+
+func (c *RepositoryCache) monitored(id gallery.StoreID) (monitoredStore, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, ok := c.stores[id].(monitoredStore)
+	return s, ok
+}
+
+// Unwritable reports whether this node's test writes to a store fail.
+func (c *RepositoryCache) Unwritable(id gallery.StoreID) bool {
+	s, monitored := c.monitored(id)
+	return monitored && s.writes.failed() != nil
 }
 
 // Down fails if this node's own requests show that a store cannot be read. The error names the store, and clients may see
 // it. The cluster state is not consulted, because it may be stale or describe another node's link.
 func (c *RepositoryCache) Down(id gallery.StoreID) error {
-	c.mu.Lock()
-	s, monitored := c.stores[id].(monitoredStore)
-	c.mu.Unlock()
+	s, monitored := c.monitored(id)
 	if !monitored {
 		return nil
 	}
@@ -58,10 +70,15 @@ func (m *Manager) Problems() (out []v1.Problem) {
 			Store:   row.Path(),
 			Advice:  "Check the disks and the log of the server at " + row.Location + ", and the network to it.",
 		}
-		reason, overruled := m.overruled.Load(row.ID)
+		loaded, overruled := m.overruled.Load(row.ID)
+		own, _ := loaded.(ownFailure)
 		switch err := guard.(*readGuard).failed(); {
+		case overruled && !isDown(own.state):
+			p.Detail = gallery.ErrorText(fmt.Sprintf("%s cannot write to the store, although another node can: %s", node, own.reason))
+			p.Advice = "Check that node's mount of " + row.Location + ", or its credentials."
+			out = append(out, nodehealth.WritesFail.New(p))
 		case overruled:
-			p.Detail = gallery.ErrorText(fmt.Sprintf("%s cannot read the store, although another node can: %s", node, reason))
+			p.Detail = gallery.ErrorText(fmt.Sprintf("%s cannot read the store, although another node can: %s", node, own.reason))
 			p.Advice = "Check that node's mount of " + row.Location + ", or its network link and credentials."
 			out = append(out, nodehealth.ReadsFail.New(p))
 		case errors.Is(err, errSlowReads):

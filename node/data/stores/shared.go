@@ -12,6 +12,7 @@ import (
 // The cluster state has one state for a store, but each node of the region has its own mount or link to it. A store
 // counts as readable while any node can read it. A node that cannot reports that once. If another node then reads the
 // store, it overrules the report, and the first node raises a problem of its own instead.
+// The same applies to writes.
 
 // compareInterval is how often a node compares the recorded state of a store with its own.
 const compareInterval = 5 * time.Second
@@ -26,18 +27,36 @@ type healthReport struct {
 	nodes []gallery.NodeID
 }
 
-// overruled reports whether another node has read the store since this one reported its failure, and still serves it.
-func (r healthReport) overruled(row *gallery.Store) bool {
-	return isDown(r.State) && !isDown(row.State) && len(row.Nodes) > 1 && slices.Equal(row.Nodes, r.nodes)
+// ownFailure is why this node cannot read or write a store, while another node can.
+type ownFailure struct {
+	state  gallery.StoreState
+	reason string
 }
 
-// disputes reports whether this node must correct the recorded state of a store.
-func (s *store) disputes(ctx context.Context, row *gallery.Store, last healthReport) bool {
-	switch own, _, _ := s.health(); {
+// overruled reports whether another node has read or written the store since this one reported that it cannot, and
+// still serves it.
+func (s *store) overruled(row *gallery.Store, last healthReport) bool {
+	if len(row.Nodes) < 2 || !slices.Equal(row.Nodes, last.nodes) {
+		return false
+	}
+	if own, _, _ := s.health(); isDown(own) {
+		return isDown(last.State) && !isDown(row.State)
+	}
+	return s.writes.failed() != nil && last.State == gallery.StoreFull && row.State == gallery.StoreOK
+}
+
+// disputes reports whether this node, which is not overruled, must correct the recorded state of a store.
+func (s *store) disputes(ctx context.Context, row *gallery.Store) bool {
+	switch own, _, space := s.health(); {
+	case own == gallery.StoreOK && row.State == gallery.StoreFull:
+		// The caller then tests a write, which would not notice that either node has reached its reserve.
+		return len(row.Nodes) > 1 && space.Fits(2*maxTestSize) && row.Capacity.Fits(2*maxTestSize)
+	case own == gallery.StoreFull && row.State == gallery.StoreOK:
+		return s.writes.failed() != nil
 	case isDown(own) == isDown(row.State):
 		return false
 	case isDown(own):
-		return !last.overruled(row)
+		return true
 	}
 	fresh, _, _ := health(s.store.Space.Check(ctx)) // the other node may only have noticed the failure first
 	return !isDown(fresh) && within(ctx, compareInterval, s.writes.tryRead) == nil

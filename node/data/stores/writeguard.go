@@ -141,6 +141,13 @@ func (g *writeGuard) write(parent context.Context, size int, call func(context.C
 	return err
 }
 
+// enlargeTest gives the next test the size of a pack, so that it fails on a quota that another node has reached.
+func (g *writeGuard) enlargeTest() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.testSize = maxTestSize
+}
+
 // failed returns why writes fail, or nil if they are not known to.
 func (g *writeGuard) failed() *writeFailure {
 	g.mu.Lock()

@@ -1,0 +1,41 @@
+package stores
+
+import (
+	"context"
+
+	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/node/raftclient"
+)
+
+// Capacity returns a store's space at its last poll, less this node's writes since then. It is zero if unknown.
+func (c *RepositoryCache) Capacity(id gallery.StoreID) gallery.Capacity {
+	s, monitored := c.monitored(id)
+	if !monitored {
+		return gallery.Capacity{}
+	}
+	_, _, capacity := health(s.Space.State())
+	return capacity
+}
+
+// PollCapacity is Capacity after a new poll.
+func (c *RepositoryCache) PollCapacity(ctx context.Context, id gallery.StoreID) gallery.Capacity {
+	if s, monitored := c.monitored(id); monitored {
+		s.Space.Check(ctx)
+	}
+	return c.Capacity(id)
+}
+
+// reportable omits what older nodes do not know.
+func (m *Manager) reportable(c gallery.Capacity) gallery.Capacity {
+	if raftclient.ClusterVersion(m.o.State) < feature.SpacePlacement {
+		c.Reserve = 0
+	}
+	return c
+}
+
+// spaceChanged reports whether dry runs and placement need a new report: the usable space is off by 5% and 1 MiB.
+func spaceChanged(reported, now gallery.Capacity) bool {
+	change := now.Usable() - reported.Usable()
+	return max(change, -change) > max(reported.Usable()/20, 1<<20)
+}
