@@ -120,6 +120,8 @@ func (p *planner) visitRunning(r *demand) {
 		p.stopJob(r, errStalled)
 	case p.givesWay(r) != noWait, !p.hasSlot(r) && slices.ContainsFunc(p.ahead, startsOnItsLink):
 		p.stopJob(r, errPreempted)
+	case p.lacksSpace(r) && slices.ContainsFunc(p.start, r.sharesSpaceWith):
+		p.stopJob(r, errPreempted)
 	default:
 		p.ahead = append(p.ahead, r)
 	}
@@ -173,7 +175,22 @@ func (p *planner) obstacle(r *demand) waitReason {
 	if why == noWait && !p.hasSlot(r) {
 		return waitSlot
 	}
+	if why == noWait && p.lacksSpace(r) {
+		return waitSpace
+	}
 	return why
+}
+
+// lacksSpace reports whether the more urgent jobs need the space of a replica. Together they would fill the store, and
+// none would complete.
+func (p *planner) lacksSpace(r *demand) bool {
+	var promised int64
+	for _, other := range p.ahead {
+		if r.sharesSpaceWith(other) && other.worthWaitingFor() {
+			promised += other.needs
+		}
+	}
+	return promised > 0 && !r.space.Fits(r.needs+promised)
 }
 
 // isProbed reports whether another job already tries the link or the store that blocks r. One does, because the table of

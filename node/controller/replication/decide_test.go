@@ -33,6 +33,9 @@ var traits = map[string]func(*demand){
 	"evicted":   func(r *demand) { r.evicted = true },
 	"retried":   func(r *demand) { r.manyTries = true },
 	"twin":      func(r *demand) { r.build = build{series: []series{{}}, stored: 1 << 30} },
+	"big":       func(r *demand) { r.needs, r.space = 60, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
+	"tiny":      func(r *demand) { r.needs, r.space = 40, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
+	"bucket":    func(r *demand) { r.needs = 60 },
 	"slot2":     func(r *demand) { r.key.Slot = 2 },
 	"older":     func(r *demand) { r.after = []gallery.ReplicaKey{{Disk: "a", Region: "here"}} },
 }
@@ -92,6 +95,12 @@ func TestDecide(t *testing.T) {
 		{"other nodes have their own slots", usual, "a w elsewhere, b w elsewhere, c w", "start c"},
 		{"a stopping job has no slot", small, "a w runs, b w stops, c w", "start c"},
 
+		{"jobs do not overfill a store", usual, "a s elsewhere big, b w big, c w tiny", "start c; b: other transfers need the store's free space"},
+		{"a priority takes the space", usual, "a s runs big, b w big high", "stop a; start b"},
+		{"but not before it is measured", usual, "a s runs big, b w high", "start b"},
+		{"a hanging job holds no space", usual, "a s hangs big, b w big", "start b"},
+		{"an unknown capacity delays nothing", usual, "a s runs bucket, b w bucket", "start b"},
+
 		{"a release goes first", usual, "a w runs, b w, c w release", "start c; b: behind 2 transfers from w"},
 		{"but interrupts nothing", usual, "a w runs, b w runs, c w release", "c: behind 2 transfers from w"},
 		{"a priority interrupts the least urgent", usual, "a w runs low, b w runs, c w high", "stop a; start c"},
@@ -108,7 +117,7 @@ func TestDecide(t *testing.T) {
 		{"a job that recovers stops none", usual, "a w runs, b w runs, c w runs", ""},
 		{"one job tries a dead link", usual, "a s down high, b s down, c w", "start c; start a; b: s does not respond"},
 		{"and the others release their leases", usual, "a s stalls down, b s stalls down", "evict b"},
-		{"one job tries a dead store", usual, "a s nostore, b w nostore", "start a; b: the node cannot read the store"},
+		{"one job tries a dead store", usual, "a s nostore, b w nostore", "start a; b: the node cannot use the store"},
 
 		{"an idle link takes another's second job", small, "a s runs, b s runs, c w", "stop b; start c"},
 		{"also at the start", small, "a s, b s, c w", "start a; start c; b" + memory},

@@ -42,8 +42,12 @@ type demand struct {
 
 	links     []gallery.RegionName // the regions that it can come from, best first; only its own for a local copy
 	linksDown bool                 // this node reaches none of them
-	storeDown bool                 // this node cannot read the target store
+	storeDown bool                 // this node cannot read the target store, or is the only one that cannot write it
 	handOver  bool                 // it is blocked here, and another node of the region may not be
+
+	space    gallery.Capacity // of the target store
+	needs    int64            // bytes that it has yet to write there; 0 while it waits and is not measured
+	measured bool             // a job has compared its manifest with the repository
 
 	// Of a waiting replica.
 	leased     bool          // this node has its lease from before a restart
@@ -82,6 +86,11 @@ func (r *demand) uses(link gallery.RegionName) bool { return slices.Contains(r.s
 // competesWith reports whether two replicas take slots on the same link. Those without any source count as one link.
 func (r *demand) competesWith(other *demand) bool {
 	return slices.ContainsFunc(r.slotLinks(), other.uses) || len(r.links)+len(other.links) == 0
+}
+
+// sharesSpaceWith reports whether two replicas are known to need space in the same store.
+func (r *demand) sharesSpaceWith(other *demand) bool {
+	return r.needs > 0 && other.needs > 0 && r.build.target.Store == other.build.target.Store
 }
 
 // ownLinks counts the links of r that the other replica cannot use.

@@ -46,6 +46,7 @@ type job struct {
 	startedBlocked bool // its links or its store were down
 	overtakes      bool // it was started although a newer release is incomplete
 	extra          bool // it prefers spare memory
+	spaceGranted   bool // decide knew how much space it needs
 
 	mayUseDeltas bool // set before the transfer starts
 
@@ -143,6 +144,9 @@ func (j *job) run(ctx context.Context) {
 		log.Info("replication left to another node")
 	case errors.Is(err, gallery.ErrStaleRepository), errors.Is(context.Cause(ctx), errMoved):
 		log.Info("repository changed during replication; rechecking")
+		j.release()
+	case errors.Is(err, errTightSpace):
+		log.Info("replication suspended", "why", err)
 		j.release()
 	case ctx.Err() != nil:
 		j.release()
@@ -261,7 +265,8 @@ func (j *job) copy(
 		sources = now // the state now includes every earlier lease
 	}
 
-	err = replicate.Run(peer.WithClass(ctx, j.class), replicate.NewTarget(view.Sound, w), replicate.Options{
+	target := replicate.NewTarget(view.Sound, w)
+	transfer := replicate.Options{
 		Disk:      identity(disk),
 		Peeked:    peeked,
 		Base:      like,
@@ -278,8 +283,11 @@ func (j *job) copy(
 		PoolShare: j.l.scratchShare,
 		Progress:  j.updateProgress,
 		Stall:     func() time.Duration { return usualStall + o.Limits.ExtraStallTimeout() },
-	})
-	if err != nil {
+	}
+	if err := j.checkSpace(peer.WithClass(ctx, j.class), disk, target, transfer); err != nil {
+		return err
+	}
+	if err := replicate.Run(peer.WithClass(ctx, j.class), target, transfer); err != nil {
 		j.flushIfSuspended(ctx, w)
 		return err
 	}

@@ -30,6 +30,8 @@ type history struct {
 	noSourceUntil time.Time // when to look for a source again
 	linksDown     bool      // at the last step
 	linkReturned  bool      // since its last job started
+	lackedSpace   bool      // since then
+	need          spaceNeed
 }
 
 // observer collects the input of one decision from the cluster state, the table of links and the jobs. Loop.mu is held.
@@ -58,7 +60,7 @@ func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
 
 	histories := map[gallery.ReplicaKey]*history{}
 	for _, row := range v.ReplicasOfRegion(l.o.Region) {
-		if row.Whole() || row.Paused != nil {
+		if row.Whole() || state.PauseOf(v, row) != nil {
 			continue
 		}
 		histories[row.Key] = cmp.Or(l.histories[row.Key], &history{})
@@ -77,11 +79,14 @@ func (l *Loop) limitsAllLinks(limit *gallery.Limit) bool {
 // demand describes a replica. It returns nil for one that has no job, and that this node cannot start now.
 func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r := &demand{key: row.Key, wanted: row.Wanted, tieBreak: o.tieBreaker(row), storeDown: o.o.Repos.Down(row.Store) != nil}
+	if store := o.v.Store(row.Store); store != nil && store.State == gallery.StoreOK && o.o.Repos.Unwritable(row.Store) {
+		r.storeDown = true // another node can write to it
+	}
 	complete := status.CompleteReplicas(o.v, row.Key.Disk, o.o.Region)
 	r.links, r.linksDown = o.links(complete)
 	r.handOver = r.storeDown && len(o.others) > 0 || r.linksDown && slices.ContainsFunc(r.links, o.othersMayReach)
 	if h.linksDown && !r.linksDown {
-		*h = history{linkReturned: true, reindexUntil: h.reindexUntil}
+		*h = history{linkReturned: true, reindexUntil: h.reindexUntil, need: h.need}
 	}
 	h.linksDown = r.linksDown
 
@@ -111,6 +116,7 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r.rank = o.backlog.rank(row)
 	r.release = o.backlog.isRelease(row)
 	r.build = buildOf(o.v, row)
+	o.describeSpace(r, row, h)
 	return r
 }
 
@@ -143,10 +149,10 @@ func (o *observer) describeJob(r *demand, j *job) {
 // isDue reports whether this node may start a replica now. The return of a link ends the backoff that its failure caused.
 func (o *observer) isDue(row *gallery.Replica, h *history) bool {
 	lackedSource := row.Reason == gallery.ReasonNoSource || row.Reason == gallery.ReasonUnreachable
-	switch {
-	case !o.o.Repos.Has(row.Store):
+	switch awaitsSpace, spaceFreed := o.awaitsSpace(row, h); {
+	case !o.o.Repos.Has(row.Store), awaitsSpace:
 		return false
-	case row.Claim != nil:
+	case row.Claim != nil, spaceFreed:
 		return true
 	case row.NextRetry.After(o.now) && !(lackedSource && h.linkReturned):
 		earliest(&o.next, row.NextRetry)

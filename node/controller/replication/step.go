@@ -113,7 +113,7 @@ func (l *Loop) stopIfOutdated(v *state.View, j *job) {
 		j.stop(errSuperseded)
 	case row.Store != j.row.Store:
 		j.stop(errRelocated)
-	case row.Paused != nil:
+	case state.PauseOf(v, row) != nil:
 		j.stop(errPaused)
 	case row.Claim != nil && j.moved(row.Claim.Epoch, v.Repository(row.Repository()).Epoch):
 		j.stop(errMoved)
@@ -129,7 +129,9 @@ func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, 
 		j.extra = true
 		ctx = buffer.WithExtra(ctx)
 	}
-	l.histories[r.key] = &history{linksDown: r.linksDown, reindexUntil: l.histories[r.key].reindexUntil}
+	j.spaceGranted = r.measured
+	old := l.histories[r.key]
+	l.histories[r.key] = &history{linksDown: r.linksDown, reindexUntil: old.reindexUntil, need: old.need}
 	l.jobs[r.key] = j
 	l.jobCount.Add(1)
 	work.Go(func() {

@@ -16,6 +16,7 @@ const (
 	waitSource
 	waitStalled
 	waitStore
+	waitSpace
 	waitReindex
 	waitFirstReplica
 	waitNewerRelease
@@ -56,7 +57,10 @@ func (w wait) describe() status.Wait {
 		out.Note = "transfers" + from + " make no progress"
 	case waitStore:
 		out.Step = status.StepStore
-		out.Note = "the node cannot read the store"
+		out.Note = "the node cannot use the store"
+	case waitSpace:
+		out.Step = status.StepStore
+		out.Note = "other transfers need the store's free space"
 	case waitReindex:
 		out.Step = status.StepStore
 		out.Note = status.NoteReindex
