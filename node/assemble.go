@@ -150,6 +150,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Raft:      n.raft,
 		Roster:    n.roster,
 		Reader:    p.region.reader,
+		Serving:   servingSettings{n, p.region.manager},
 		Peers:     n.peers,
 		Clock:     n.clock,
 

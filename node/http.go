@@ -191,6 +191,7 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	h := peer.Handler(service, peerOf, log)
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)
 	h = peer.UsableKeysHandler(r.keys.UsableKeys, h)
+	h = peer.ServingHandler(servingSettings{n, r.manager}, h)
 	h = peer.EvidenceHandler(r.catalogs, r.adopter, h, log)
 	h = peer.FlushDownloadsHandler(n.flushDownloadsForPeer, h)
 	h = peer.HostContactsHandler(n.hostContactsForPeer, h, log)

@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
+	"loggia/node/data/stores"
 	"loggia/node/links"
 	"loggia/node/raftclient"
 	"loggia/node/status"
@@ -162,4 +163,20 @@ func (n *Node) removalAdvice() error {
 			"until `loggia operator raft list-peers` on another node no longer lists it")
 	}
 	return errors.New("this node was removed from the cluster; stop it and delete its data directory")
+}
+
+// servingSettings implements peer.ServingSource.
+type servingSettings struct {
+	n      *Node
+	stores *stores.Manager
+}
+
+func (s servingSettings) Serving() peer.Serving {
+	out := peer.Serving{CacheBytes: s.n.limits.ReadCache}
+	for _, store := range s.n.machine.View().Stores(s.n.id.Region) {
+		if s.stores.MayPresign(store.ID, true) {
+			out.Direct = append(out.Direct, store.ID)
+		}
+	}
+	return out
 }

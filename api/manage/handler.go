@@ -97,6 +97,7 @@ type Services struct {
 		BandwidthService
 		Collecting
 		StoreAdmin
+		SiteService
 	}
 	Sharing   SharingService
 	Mirrors   MirrorService

@@ -141,6 +141,7 @@ func toVersion(v resource.Version) v1.Version {
 		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
 	}
 	out.Revocation, out.Warnings = (*v1.Revocation)(v.Revocation), resource.Warnings(v.LostAliases)
+	out.Warnings = append(out.Warnings, v.Placement...)
 	out.RevocationUndone, out.UnconfirmedRegions = v.RevocationUndone, regionStrings(v.UnconfirmedRegions)
 	out.FailedRollout = string(v.FailedRollout)
 	out.Outage = resource.Outage(&v.ImageVersion, v.Regions, v.Revocation != nil)

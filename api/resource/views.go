@@ -19,6 +19,7 @@ type Version struct {
 	Revocation   *gallery.Revocation
 	Aliases      []gallery.Alias // that resolve to the version
 	LostAliases  []gallery.Alias // after a change: those that it left without a version
+	Placement    []v1.Warning    // after a change: about the replicas that it added
 
 	RevocationUndone   uint64
 	UnconfirmedRegions []gallery.RegionName // after a revocation: those that may not know of it

@@ -73,6 +73,9 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 		Collection: regionCollection(v, r.Name),
 		Check:      regionCheck(v, r.Name),
 	}
+	if p := r.Paused; p != nil {
+		out.Paused = &v1.Pause{Since: p.Since, By: p.By, WholeRegion: true}
+	}
 	for _, s := range v.Stores(r.Name) {
 		out.Stores = append(out.Stores, storeSummary(s))
 	}

@@ -132,6 +132,7 @@ func storeSummary(s *gallery.Store) v1.Store {
 		Draining: s.Draining,
 		Total:    s.Capacity.Total,
 		Free:     s.Capacity.Free,
+		Reserve:  s.Capacity.Reserve,
 		Checked:  s.Checked,
 	}
 	if len(s.Abilities) > 0 {
@@ -179,10 +180,8 @@ func storeCondition(v *state.View, s *gallery.Store) v1.StoreStatus {
 		if r.Reason == gallery.ReasonDamaged {
 			out.Damaged++
 		}
-		if move := v.Replica(r.Key.Move()); move != nil && move.Paused != nil {
-			out.DrainError = "transfers are paused"
-		} else if move != nil && move.Reason != "" {
-			out.DrainError = string(move.Reason) + ": " + move.LastError
+		if move := v.Replica(r.Key.Move()); move != nil && s.Draining {
+			out.DrainError = cmp.Or(moveObstacle(v, move), out.DrainError)
 		}
 	}
 

@@ -71,7 +71,7 @@ func (t *Transfers) liveOf(ctx context.Context, v *state.View, row *gallery.Imag
 	}
 	waiting := map[gallery.RegionName]bool{}
 	for _, r := range replicas {
-		if !r.Whole() && r.Claim == nil && r.Paused == nil {
+		if !r.Whole() && r.Claim == nil && state.PauseOf(v, r) == nil {
 			waiting[r.Key.Region] = true
 		}
 	}

@@ -53,6 +53,7 @@ func storeProblems(store v1.StoreStatus, members []v1.Member) []v1.Problem {
 
 // problemChecks need nothing but the state and the time.
 var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
+	pausedRegions,
 	downloadHoldProblems,
 	expiryProblems,
 	gcProblems,
@@ -329,4 +330,19 @@ func backupProblems(v *state.View, now time.Time) (out []v1.Problem) {
 		return out
 	}
 	return append(out, health.BackupOverdue.New(v1.Problem{Subject: "cluster", Node: expected, Detail: detail, Advice: advice}))
+}
+
+// pausedRegions reports pauses, because a forgotten one keeps every release from its region.
+func pausedRegions(v *state.View, _ time.Time) (out []v1.Problem) {
+	for _, r := range v.Regions() {
+		if r.Paused != nil {
+			out = append(out, health.RegionPaused.New(v1.Problem{
+				Subject: string(r.Name),
+				Region:  string(r.Name),
+				Detail:  "the region is paused, and receives no versions",
+				Advice:  "After the maintenance, run: loggia resume --region " + string(r.Name),
+			}))
+		}
+	}
+	return out
 }

@@ -7,6 +7,7 @@ import (
 
 	"loggia/api/peer"
 	"loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -27,6 +28,8 @@ func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
 			}
 		}
 		region.Zones = len(zones)
+		stores := usableStores(v, region)
+		requests.Go(func() { region.Serving = b.serving(ctx, stores) })
 
 		var disks []gallery.DiskID
 		for _, r := range region.Replicas {
@@ -67,4 +70,53 @@ func (b *Board) readsOf(ctx context.Context, node gallery.NodeID, disks []galler
 		return nil, gallery.ErrUnavailable
 	}
 	return b.o.Peers.Reads(ctx, node, disks)
+}
+
+// usableStores returns the stores of a region that serve a version's replicas, or could receive them.
+func usableStores(v *state.View, region *v1.RegionStatus) []*gallery.Store {
+	return slices.DeleteFunc(v.Stores(gallery.RegionName(region.Region)), func(s *gallery.Store) bool {
+		suits := func(r v1.Replica) bool {
+			sameClass := (gallery.ClassOfSlot(r.Slot) == gallery.PremiumLRS) == (s.Class == gallery.ClassPremium)
+			return r.Store == s.Name || sameClass && s.AcceptsReplicas() && s.State == gallery.StoreOK
+		}
+		return s.Draining || !slices.ContainsFunc(region.Replicas, suits)
+	})
+}
+
+// serving describes some stores of a region and their nodes.
+func (b *Board) serving(ctx context.Context, stores []*gallery.Store) *v1.Serving {
+	nodes := map[gallery.NodeID]bool{}
+	for _, s := range stores {
+		for _, id := range s.Nodes {
+			nodes[id] = true
+		}
+	}
+	out := &v1.Serving{Stores: len(stores), Nodes: len(nodes)}
+	var direct []gallery.StoreID
+	var mu sync.Mutex
+	var requests sync.WaitGroup
+	for id := range nodes {
+		requests.Go(func() {
+			settings, err := b.servingOf(ctx, id)
+			mu.Lock()
+			defer mu.Unlock()
+			direct = append(direct, settings.Direct...)
+			if err == nil && (out.CacheBytes == nil || settings.CacheBytes < *out.CacheBytes) {
+				out.CacheBytes = &settings.CacheBytes
+			}
+		})
+	}
+	requests.Wait()
+	out.DirectReads = len(stores) > 0 && !slices.ContainsFunc(stores, func(s *gallery.Store) bool { return !slices.Contains(direct, s.ID) })
+	return out
+}
+
+func (b *Board) servingOf(ctx context.Context, node gallery.NodeID) (peer.Serving, error) {
+	switch {
+	case node == b.o.Self:
+		return b.o.Serving.Serving(), nil
+	case !b.o.Roster.Reaches(node):
+		return peer.Serving{}, gallery.ErrUnavailable
+	}
+	return b.o.Peers.Serving(ctx, node)
 }

@@ -53,8 +53,9 @@ type Options struct {
 	Reader    interface {
 		Reads([]gallery.DiskID) []peer.ReplicaReads
 	} // *download.Reader
-	Peers *peer.Client
-	Clock steady.Source
+	Serving peer.ServingSource
+	Peers   *peer.Client
+	Clock   steady.Source
 
 	MakesBackups bool // this node has a destination, which it may not have reported yet
 }

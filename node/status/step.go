@@ -35,6 +35,10 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 		out.Step = stepPaused
 		out.StepAt = p.Paused.Since
 		out.Paused = &v1.Pause{Since: p.Paused.Since, By: p.Paused.By}
+		if region := v.Region(p.Key.Region); region != nil && region.Paused != nil {
+			out.Paused.WholeRegion = true
+			out.ETANote = "the whole region is paused"
+		}
 		out.Rate = 0
 		out.ETA = 0
 		return

@@ -49,7 +49,7 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 	marks := map[gallery.ReplicaKey]progressMark{}
 	var stuck []gallery.ReplicaKey
 	for _, r := range v.ReplicasOfRegion(s.Region) {
-		if r.Whole() || r.Paused != nil || r.Claim == nil && r.LastError == "" {
+		if r.Whole() || state.PauseOf(v, r) != nil || r.Claim == nil && r.LastError == "" {
 			continue
 		}
 

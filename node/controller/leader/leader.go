@@ -164,7 +164,7 @@ func (l *Leader) unreachable(ctx context.Context) error {
 			busy[r.Store] = busy[r.Store] || r.Claim != nil
 		}
 		for _, r := range rows {
-			if r.State != gallery.ReplicaUnknown || busy[r.Store] || r.Paused != nil ||
+			if r.State != gallery.ReplicaUnknown || busy[r.Store] || r.Paused != nil || region.Paused != nil ||
 				r.Wanted.IsZero() || now.Sub(r.Wanted) < unreachableAfter {
 				continue
 			}

@@ -1,0 +1,90 @@
+package service
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"loggia/gallery"
+	"loggia/testing/harness/seeded"
+)
+
+// layoutOf returns empty stores named 0, 1 and so on, one for each letter, which is its zone.
+func layoutOf(zones string) *layout {
+	l := &layout{byDisk: map[gallery.DiskID][]*placedReplica{}}
+	for i, zone := range zones {
+		s := &gallery.Store{Name: fmt.Sprint(i), Zone: string(zone), State: gallery.StoreOK}
+		l.stores = append(l.stores, &loadedStore{Store: s, families: map[family]int{}})
+	}
+	return l
+}
+
+// addComplete takes the disk's first letter as its image.
+func (l *layout) addComplete(disk string, slot, store int, size int64) {
+	key := gallery.ReplicaKey{Disk: gallery.DiskID(disk), Slot: slot}
+	at := l.stores[store]
+	l.add(&placedReplica{key: key, family: family{disk[:1], slot}, size: size, added: size / 10, movable: true, from: at}, at)
+}
+
+func TestSpreadPlan(t *testing.T) {
+	for _, c := range []struct {
+		name, zones, disks string
+		second             func(*gallery.Store)
+		want               string
+		crowded            int
+	}{
+		{"replicas separate, each slot to one store", "xxx", "a1 a1 a1 a2 a2 a2", nil, "021021", 0},
+		{"another zone comes first", "xxy", "a1 a1", nil, "02", 0},
+		{"a single image stays together", "xx", "a1 a2 a3", nil, "000", 0},
+		{"images even out", "xx", "a1 a2 b1 b2", nil, "1100", 0},
+		{"a small store", "xx", "a1 a1", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 99, Free: 99} }, "00", 2},
+		{"shared data fits", "xx", "a1 a1 a2 a2", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 120, Free: 120} }, "0101", 0},
+		{"a draining store", "xx", "a1 a1", func(s *gallery.Store) { s.Draining = true }, "00", 0},
+		{"another class", "xx", "a1 a1", func(s *gallery.Store) { s.Class = gallery.ClassPremium }, "00", 0},
+	} {
+		l := layoutOf(c.zones)
+		if c.second != nil {
+			c.second(l.stores[1].Store)
+		}
+		for _, disk := range strings.Fields(c.disks) {
+			l.addComplete(disk, 1+len(l.byDisk[gallery.DiskID(disk)]), 0, 100)
+		}
+		l.spread()
+		got := ""
+		for _, r := range l.replicas {
+			got += r.at.Name
+		}
+		if got != c.want || l.crowded() != c.crowded {
+			t.Errorf("%s: stores %s with %d crowded, want %s with %d", c.name, got, l.crowded(), c.want, c.crowded)
+		}
+	}
+}
+
+func TestSpreadUsesAllStoresAndKeepsZonesDistinct(t *testing.T) {
+	rnd := seeded.Rand(t)
+	for range 100 {
+		l := layoutOf("xyzxxyw"[:3+rnd.IntN(5)])
+		for i := range 12 {
+			class := []gallery.StorageClass{gallery.StandardLRS, gallery.StandardZRS}[rnd.IntN(2)]
+			disk, size := fmt.Sprint(rnd.IntN(4), "-", i), rnd.Int64N(1000)
+			for _, slot := range gallery.SlotNumbers(class, 1+rnd.IntN(5)) {
+				l.addComplete(disk, slot, slot%3, size)
+			}
+		}
+		l.spread()
+		for disk, replicas := range l.byDisk {
+			used := map[*loadedStore]bool{}
+			for i, r := range replicas {
+				used[r.at] = true
+				for _, other := range replicas[:i] {
+					if gallery.NeedDistinctZones(r.key.Slot, other.key.Slot) && r.at.Zone == other.at.Zone {
+						t.Fatalf("%s and %s share a zone", r.key, other.key)
+					}
+				}
+			}
+			if replicas[0].key.Slot == 1 && len(used) != min(len(replicas), len(l.stores)) {
+				t.Fatalf("%d replicas of %s use %d of %d stores", len(replicas), disk, len(used), len(l.stores))
+			}
+		}
+	}
+}
