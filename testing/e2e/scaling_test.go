@@ -30,7 +30,7 @@ func TestScalingGuide(t *testing.T) {
 
 	advice := c.ok(t, "advise", "g/i/latest", "--vms", "81", "--scale-sets", "2")
 	t.Log("\n" + advice)
-	for want, times := range map[string]int{"count to 7": 2, "no throughput (1 of 4)": 1, "use Standard_ZRS": 1} {
+	for want, times := range map[string]int{"raise the replica count": 0, "add nodes": 2, "no throughput (1 of 4)": 1, "use Standard_ZRS": 1} {
 		if strings.Count(advice, want) != times {
 			t.Errorf("want %q %d times in the advice", want, times)
 		}

@@ -105,7 +105,7 @@ func (s *rot) dismissLaterChanges() {
 func (s *rot) restoreAfterMoves() {
 	backup := s.backUp()
 	for range 6 {
-		oneOf(s, []func(){s.retarget, s.drainRegion, s.drainRegion, s.drainStore, s.collect})()
+		oneOf(s, []func(){s.retarget, s.drainRegion, s.drainRegion, s.drainStore, s.spread, s.collect})()
 		<-time.After(time.Duration(s.r.IntN(12000)) * time.Millisecond)
 	}
 	s.restore(backup)

@@ -129,7 +129,7 @@ func (s *rot) run() {
 	}
 	<-time.After(10 * time.Second)
 	steps := []func(){s.publishNew, s.delete, s.pull, s.pull, s.damage, s.damage, s.damage, s.damageIndex, s.misbehave, s.misbehave,
-		s.retarget, s.retarget, s.retarget, s.retain, s.drainRegion, s.drainStore, s.collect, s.collect, s.restart,
+		s.retarget, s.retarget, s.retarget, s.retain, s.drainRegion, s.drainStore, s.spread, s.collect, s.collect, s.restart,
 		s.restoreAfterMoves}
 	for step := 0; step < 30 && !s.t.Failed(); step++ {
 		oneOf(s, steps)()
@@ -419,6 +419,14 @@ func (s *rot) drainRegion() {
 	_ = s.try(regions[from], "drain the region", func(ctx context.Context, cl *client.Client) error {
 		_, err := cl.DrainRegion(ctx, regions[from], regions[(from+1+s.r.IntN(2))%3])
 		return err
+	})
+}
+
+func (s *rot) spread() {
+	_ = s.try("c", "spread the replicas", func(ctx context.Context, cl *client.Client) error {
+		canceled := errors.Join(cl.CancelDrain(ctx, "c", "main"), cl.CancelDrain(ctx, "c", "second"))
+		_, err := cl.StartSpread(ctx, "c")
+		return errors.Join(canceled, err)
 	})
 }
 

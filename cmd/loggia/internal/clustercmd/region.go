@@ -147,6 +147,9 @@ func regionTable(list ...v1.Region) output.Table {
 		if r.Restricted {
 			name += " (restricted)"
 		}
+		if r.Paused != nil {
+			name += " (paused)"
+		}
 		for _, s := range r.Stores {
 			free := "-"
 			total := "-"

@@ -23,8 +23,9 @@ import (
 )
 
 func Store(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "store", Short: "List, drain and remove stores", Example: "  loggia store list"}
-	cmd.AddCommand(storeListCommand(env), storeDrainCommand(env), storeRemoveCommand(env), abandonUploadCommand(env))
+	cmd := &cobra.Command{Use: "store", Short: "List, rebalance, drain and remove stores", Example: "  loggia store list"}
+	cmd.AddCommand(storeListCommand(env), storeDrainCommand(env), storeSpreadCommand(env),
+		storeRemoveCommand(env), abandonUploadCommand(env))
 	return cmd
 }
 

@@ -104,7 +104,7 @@ func pathFormOf(cmd *cobra.Command, form string) pathForm {
 		apps:         cmd.Parent().Name() != "image",
 		onlyChannels: strings.HasSuffix(form, "CHANNEL"),
 	}
-	p.alsoSlash = form == "[GALLERY[/IMAGE]]"
+	p.alsoSlash = form == "[GALLERY[/IMAGE]]" || form == "GALLERY[/IMAGE]"
 	if strings.Contains(form, "APP") {
 		p.images = false
 		p.bareApps = true
@@ -123,6 +123,7 @@ func flagCompletion(conn *connection.Settings, cmd *cobra.Command, flag string) 
 	fixed := FlagChoices(cmd, flag)
 	sources := map[string]source{
 		"regions": listOf(knownRegions), "default-regions": listOf(knownRegions), "region": knownRegions, "location": knownRegions,
+		"add-region": knownRegions, "remove-region": knownRegions,
 		"base": Path(3), "gallery": Path(1), "scope": pathForm{min: 1, max: 3, images: true, apps: true}.words,
 		"principal": principalNames(""), "caller": principalNames(""), "tenant": tenantNames, "tenant-ids": listOf(tenantNames),
 		"subscription": subscriptionNames, "subscription-ids": listOf(subscriptionNames), "resource-group": resourceGroupNames,

@@ -65,7 +65,6 @@ loggia operator raft list-peers
 loggia operator raft transfer-leader
 loggia operator raft transfer-leader east
 loggia operator raft promote "$NODE_ID"
-loggia pause prod/debian/1.0.0 --region east
 loggia publish disk.qcow2 prod/debian/1.0.0 --regions west,east=2
 loggia publish os.raw prod/db/2.0.0 --data-disk 0=data.raw --wait local
 loggia pull prod/debian/latest -o disk.raw
@@ -75,7 +74,6 @@ loggia region show west
 loggia region remove south
 loggia region distance list
 loggia region distance remove west east
-loggia resume prod/debian/1.0.0
 loggia server --config /etc/loggia/loggia.yaml
 loggia token create pipeline --principal ci --ttl 30d
 loggia token list

@@ -16,7 +16,7 @@ var helpGroups = []struct {
 	{cli.GroupRelease, "Publish and release images:", []string{"publish", "import", "upload"}},
 	{cli.GroupImages, "Use images:", []string{"pull", "verify"}},
 	{cli.GroupResources, "Manage resources:", []string{"gallery", "image", "version", "app", "resource-group"}},
-	{cli.GroupReplication, "Monitor and control replication:", []string{"status", "wait", "pause", "resume", "limit"}},
+	{cli.GroupReplication, "Monitor and control replication:", []string{"status", "wait", "replicate", "pause", "resume", "limit"}},
 	{cli.GroupAccess, "Log in and control access:", []string{"login", "logout", "whoami", "token", "acl"}},
 	{cli.GroupCluster, "Run a cluster:", []string{"dev", "server", "config", "members", "region", "store", "operator"}},
 }

@@ -130,7 +130,7 @@ func commands(env *cli.Env) []*cobra.Command {
 		servercmd.Init(env.UI), servercmd.Server(env), servercmd.Config(env.UI), servercmd.Dev(env),
 		sharecmd.Share(env), sharecmd.Community(env), sharecmd.URL(env), sharecmd.Feed(env),
 		statuscmd.Status(env), statuscmd.Advise(env), statuscmd.Wait(env), statuscmd.Limit(env), statuscmd.Pause(env),
-		statuscmd.Resume(env),
+		statuscmd.Resume(env), statuscmd.Replicate(env),
 		usagecmd.Usage(env), usagecmd.Quota(env), usagecmd.Cost(env), usagecmd.Price(env),
 		versioncmd.Version(env), versioncmd.Channel(env), versioncmd.Sign(env), versioncmd.Signature(env),
 		versioncmd.Retention(env), versioncmd.Diff(env), versioncmd.Releases(env), versioncmd.Rollout(env),

@@ -125,6 +125,9 @@ func (v statusView) addRegions(t *output.Table, regions []v1.Region, members []v
 		if r.Witness {
 			stores = "witness"
 		}
+		if r.Paused != nil {
+			stores += ", paused since " + printable.Time(r.Paused.Since)
+		}
 		t.Add("region "+r.Name, printable.Count(r.Nodes, "node")+", "+stores)
 		addStoreProblems(t, r)
 	}
@@ -146,6 +149,9 @@ func (v statusView) addRegions(t *output.Table, regions []v1.Region, members []v
 
 // healthyRegion reports whether a region has nodes and working stores, and its scrubs and GC runs found nothing.
 func healthyRegion(r v1.Region) bool {
+	if r.Paused != nil {
+		return false
+	}
 	var problems output.Table
 	addStoreProblems(&problems, r)
 	if c := r.Check; c != nil && (c.Lost+c.Damaged+c.Unindexed+c.Unknown > 0 || c.Failed > 0 || c.Message != "") {

@@ -1,8 +1,6 @@
 package statuscmd
 
 import (
-	"context"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -10,9 +8,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/internal/printable"
 )
 
 func Limit(env *cli.Env) *cobra.Command {
@@ -75,38 +71,5 @@ func limitRemove(env *cli.Env) *cobra.Command {
 		}),
 	}
 	limitFlags(cmd.Flags(), &r)
-	return cmd
-}
-
-// pauseFunc is Client.Pause or Client.Resume.
-type pauseFunc func(cl *client.Client, ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error)
-
-func Pause(env *cli.Env) *cobra.Command {
-	return pauseOrResume(env, "pause", "Pause a version's replication and keep its progress", (*client.Client).Pause)
-}
-
-func Resume(env *cli.Env) *cobra.Command {
-	return pauseOrResume(env, "resume", "Resume a version's replication", (*client.Client).Resume)
-}
-
-func pauseOrResume(env *cli.Env, verb, short string, do pauseFunc) *cobra.Command {
-	var regions []string
-	cmd := &cobra.Command{
-		Use:   verb + " GALLERY/IMAGE/VERSION",
-		Short: short,
-		Args:  cobra.ExactArgs(1),
-		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := input.SplitName(args[0], 3)
-			if err != nil {
-				return err
-			}
-			s, err := do(cl, cmd.Context(), n[0], n[1], n[2], regions...)
-			if err != nil {
-				return err
-			}
-			return env.UI.Print(s, output.Table{Rows: [][]string{{args[0], verb + ": " + printable.Count(s.Replicas, "replica")}}})
-		}),
-	}
-	cmd.Flags().StringSliceVar(&regions, "region", nil, "only these regions (default: all targets)")
 	return cmd
 }

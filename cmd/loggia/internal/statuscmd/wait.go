@@ -202,6 +202,7 @@ func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v
 
 // WaitAndPrint waits until a version that was written meets the goal, and prints it.
 func WaitAndPrint(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, g Goal) error {
+	output.PrintWarnings(ui.Err, v.Warnings)
 	if g != (Goal{}) {
 		if _, err := waitForGoal(ctx, ui, cl, v, g, false); err != nil {
 			return err

@@ -12,7 +12,6 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/statuscmd"
 	"loggia/gallery"
@@ -128,7 +127,6 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 			return explainRemoval(err)
 		}
 
-		output.PrintWarnings(env.UI.Err, v.Warnings)
 		return statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, g)
 	})
 	return cmd
