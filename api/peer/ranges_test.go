@@ -8,6 +8,7 @@ import (
 
 	"loggia/internal/budget"
 	"loggia/internal/inflight"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 )
 
@@ -21,17 +22,19 @@ func TestRangesOfALongResponseFollowTheWindow(t *testing.T) {
 
 	// One round in which every request is useful widens the window.
 	link := s.directReads.link(member, s.Budget, inflight.Usual)
-	var open []*inflight.Request
-	for range inflight.Usual {
-		open = append(open, link.Begin())
-	}
-	for i := 0; link.Requests(inflight.Usual) == inflight.Usual; i++ {
-		time.Sleep(10 * time.Millisecond)
-		open[i%len(open)].Add(longResponse)
-	}
-	for _, r := range open {
-		r.End()
-	}
+	bubble.Test(t, func(*testing.T) {
+		var open []*inflight.Request
+		for range inflight.Usual {
+			open = append(open, link.Begin())
+		}
+		for i := 0; link.Requests(inflight.Usual) == inflight.Usual; i++ {
+			time.Sleep(10 * time.Millisecond)
+			open[i%len(open)].Add(longResponse)
+		}
+		for _, r := range open {
+			r.End()
+		}
+	})
 
 	for _, c := range []struct {
 		memory int64

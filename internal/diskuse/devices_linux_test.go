@@ -44,12 +44,34 @@ func exportOverFUSE(t *testing.T, path string) *os.Process {
 		run(t, "umount", "--lazy", point)
 		server.Wait()
 	})
-	for began := time.Now(); !IsMountPoint(point); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			t.Fatal("the export is not mounted")
+	await(t, "the export is mounted", func() bool { return IsMountPoint(point) })
+	return server.Process
+}
+
+func await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	poll, limit := time.Tick(10*time.Millisecond), time.After(time.Minute)
+	for !condition() {
+		select {
+		case <-poll:
+		case <-limit:
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
-	return server.Process
+}
+
+func statHangs(path string) bool {
+	done := make(chan struct{})
+	go func() {
+		os.Stat(path)
+		close(done)
+	}()
+	select {
+	case <-done:
+		return false
+	case <-time.After(time.Second):
+		return true
+	}
 }
 
 // TestBlockDevice needs root.
@@ -92,7 +114,7 @@ func TestBlockDevice(t *testing.T) {
 
 		server.Signal(syscall.SIGSTOP)
 		defer server.Signal(syscall.SIGCONT)
-		time.Sleep(1500 * time.Millisecond) // the kernel trusts this server's attributes for 1 s
+		await(t, "the cached attributes have expired", func() bool { return statHangs(namesake) })
 		revive := time.AfterFunc(30*time.Second, func() { server.Signal(syscall.SIGCONT) })
 		expect(t, image, "", false)
 		if !revive.Stop() {
