@@ -54,8 +54,10 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 
 	var batches [][]chunk.ID
 	var store *inflight.Link
+	var remote bool
 	err := s.withReplica(ctx, demand{}, func(_ context.Context, local *replica) (err error) {
-		if local.view != nil {
+		remote = local.view == nil
+		if !remote {
 			store = local.view.ReadLink()
 		}
 		batches, err = local.split(want)
@@ -70,6 +72,9 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 		if n == allBatches {
 			q := frameRead{want: slices.Concat(batches...), cached: s.cached(len(batches))}
 			return s.readBatch(ctx, q, nil, o, w)
+		}
+		if remote && r.remote.mostPrefetch > 0 {
+			n = 1 // on a slow link, the client would time out while more are collected
 		}
 		batches, err = s.sendHeld(ctx, batches, n, o, w)
 	}

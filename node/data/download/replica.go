@@ -153,9 +153,9 @@ func (c *replica) sendFrames(ctx context.Context, q frameRead, o serve.Options, 
 		if err != nil {
 			return err
 		}
-		// Send the last frame whole if the next group wants the rest of it.
-		for next := end; next < min(len(want), end+group) && remote.has(want[next]); next++ {
-			ids = append(ids, want[next])
+		// Send the last frame whole if the rest of it is wanted next.
+		for next := end; next < min(len(all), end+group) && remote.has(all[next]); next++ {
+			ids = append(ids, all[next])
 		}
 		lost, err := serve.Frames(ctx, remote, ids, o, framesOnly{out})
 		if err != nil {
