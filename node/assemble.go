@@ -135,6 +135,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 	}
 	p.observed.Stores = p.region.repos // set late, because the repositories depend on the services
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
+	n.reader = p.region.reader
 	n.monitor = n.newMonitor(p)
 	p.board = status.New(status.Options{
 		Self:      n.id.Node,

@@ -47,3 +47,6 @@ func (n *Node) SetSpareMemory(budget int64) (held int64) {
 	n.spare.SetBudget(budget)
 	return n.spare.Held()
 }
+
+// ServesCrowd reports whether many clients read through the node. Their garbage then fills whatever memory limit is set.
+func (n *Node) ServesCrowd() bool { return n.reader.ServesCrowd() }

@@ -35,6 +35,7 @@ import (
 	"loggia/node/activity"
 	"loggia/node/config"
 	"loggia/node/controller/importer"
+	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/debug"
 	"loggia/node/discovery"
@@ -89,6 +90,7 @@ type Node struct {
 	progress  *raftProgress
 	monitor   *health.Monitor
 	stores    *stores.Manager
+	reader    *download.Reader
 	web       *importer.Web // fetches imports and mirrors
 	version   string        // of the binary
 

@@ -63,23 +63,31 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 		batches, err = local.split(want)
 		return err
 	})
-	for err == nil && len(batches) > 0 {
+	share := func() (int, bool) {
 		own := max(r.tenantRequests.Of(tenant), r.diskRequests.Of(string(s.disk.ID)))
-		n, wide := r.share(int(own), s.hints.Window, store)
-		if wide {
-			ctx = buffer.WithExtra(ctx)
+		return r.share(int(own), s.hints.Window, store)
+	}
+	crowded := func() bool {
+		n, _ := share()
+		return n != allBatches
+	}
+	for err == nil && len(batches) > 0 {
+		switch n, wide := share(); {
+		case wide:
+			batches, err = s.stream(buffer.WithExtra(ctx), batches, crowded, o, w)
+		case n == allBatches:
+			batches, err = s.stream(ctx, batches, crowded, o, w)
+		case remote && r.remote.mostPrefetch > 0: // on a slow link, the client would time out while more are collected
+			batches, err = s.sendHeld(ctx, batches, 1, o, w)
+		default:
+			batches, err = s.sendHeld(ctx, batches, n, o, w)
 		}
-		if n == allBatches {
-			q := frameRead{want: slices.Concat(batches...), cached: s.cached(len(batches))}
-			return s.readBatch(ctx, q, nil, o, w)
-		}
-		if remote && r.remote.mostPrefetch > 0 {
-			n = 1 // on a slow link, the client would time out while more are collected
-		}
-		batches, err = s.sendHeld(ctx, batches, n, o, w)
 	}
 	return err
 }
+
+// ServesCrowd reports whether the node serves more requests than one client sends.
+func (r *Reader) ServesCrowd() bool { return r.requests.Load() > inflight.Max }
 
 // allBatches means that a request streams from the store to its client, and holds buffers of the pool meanwhile.
 const allBatches = math.MaxInt
@@ -268,9 +276,14 @@ func (w *recordingWriter) Missing(ids []chunk.ID) error {
 }
 
 func (w *recordingWriter) unsent(want []chunk.ID) []chunk.ID {
+	return slices.DeleteFunc(slices.Clone(want), w.isSent())
+}
+
+// isSent returns a test for the chunks that have been sent so far.
+func (w *recordingWriter) isSent() func(chunk.ID) bool {
 	sent := make(map[chunk.ID]bool, len(w.sent))
 	for _, ref := range w.sent {
 		sent[ref.ID] = true
 	}
-	return slices.DeleteFunc(slices.Clone(want), func(id chunk.ID) bool { return sent[id] })
+	return func(id chunk.ID) bool { return sent[id] }
 }

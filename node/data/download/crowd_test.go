@@ -234,3 +234,37 @@ func TestRemoteIndexIsBoundedAndStopsUselessPrefetches(t *testing.T) {
 		t.Errorf("%d chunks are requested for 1, after 10 frames were evicted unused", len(own.ids))
 	}
 }
+
+// slowClient calls during while it takes its time for each frame.
+type slowClient struct {
+	heldFrames
+	during func()
+}
+
+func (c *slowClient) Frame(refs []chunk.Ref, stored []byte) error {
+	time.Sleep(2 * slowFrame)
+	c.during()
+	return c.heldFrames.Frame(refs, stored)
+}
+
+func TestSlowStreamYieldsItsBuffersToACrowd(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := storedAs(t, plainDomain, 0, servetest.Solid(servetest.Random(t), 3<<20))
+		r, ids := s.files.reader, s.chunks()
+		var lent []int64
+		client := &slowClient{during: func() {
+			if lent = append(lent, r.o.Serve.Pool.Lent()); len(lent) == 2 {
+				r.requests.Add(100)
+				r.tenantRequests.Add("", 100)
+			}
+		}}
+		err := (&replicaSet{reader: r, disk: s.disk}).sendFrames(t.Context(), ids, r.o.Serve, client)
+		received := 0
+		for _, f := range client.frames {
+			received += len(f.Refs)
+		}
+		if err != nil || received != len(ids) || len(client.without(ids)) > 0 || lent[1] == 0 || lent[2] > 0 || !r.ServesCrowd() {
+			t.Errorf("%d of %d chunks, with buffers of %v: %v", received, len(ids), lent, err)
+		}
+	})
+}

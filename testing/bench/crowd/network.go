@@ -79,6 +79,7 @@ func (c linkConn) Read(p []byte) (int, error) {
 // relay forwards connections to a server, whose responses cross a link.
 type relay struct {
 	link
+	delay   atomic.Int64 // of requests, in nanoseconds
 	address string
 	stop    context.CancelFunc // also closes the connections
 }
@@ -112,7 +113,18 @@ func (r *relay) forward(ctx context.Context, client net.Conn, address string) {
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	go func() {
 		defer server.Close()
-		_, _ = io.Copy(server, client)
+		_, _ = io.Copy(delayed{server, r}, client)
 	}()
 	_, _ = io.Copy(client, server)
+}
+
+// delayed is the server's side of a relay. Requests are small, so a pause before each write acts as a round trip.
+type delayed struct {
+	io.Writer
+	relay *relay
+}
+
+func (d delayed) Write(p []byte) (int, error) {
+	time.Sleep(time.Duration(d.relay.delay.Load()))
+	return d.Writer.Write(p)
 }

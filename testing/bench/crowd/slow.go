@@ -127,7 +127,7 @@ func (t tenant) timePulls(ctx context.Context, pause time.Duration) (float64, er
 
 // agents runs real agents at 1 Mbit/s for a while. They then finish without the limit, and their files are compared.
 func (r *report) agents(ctx context.Context) error {
-	return withSite(ctx, siteOptions{}, func(s *site) error {
+	return withSite(ctx, siteOptions{stores: 1}, func(s *site) error {
 		i, err := s.publishInFeed(ctx, agentMiB, home)
 		if err != nil {
 			return err
@@ -138,25 +138,30 @@ func (r *report) agents(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := s.restart(ctx); err != nil {
-			return err
-		}
 
-		c := crowd{name: "agents at 1 Mbit/s", readers: *readers, arrival: arrivalTime, rate: 1e6 / 8, duration: *slowTime}
-		one, err := c.run(ctx, loggia, s.Node(home).PID(), func(ctx context.Context, n int) (int64, error) {
-			err := hosts[n].run(ctx, "bandwidth: 1Mbit/s\n")
-			return hosts[n].written(), err
-		})
-		if err != nil {
-			return err
+		c := crowd{readers: *readers, arrival: arrivalTime, rate: 1e6 / 8, duration: *slowTime}
+		for _, distance := range []time.Duration{100 * time.Millisecond, 0} {
+			c.name = fmt.Sprintf("agents at 1 Mbit/s, store %d ms away", distance.Milliseconds())
+			s.stores[0].delay.Store(int64(distance))
+			if err := s.restart(ctx); err != nil {
+				return err
+			}
+			one, err := c.run(ctx, loggia, s.Node(home).PID(), func(ctx context.Context, n int) (int64, error) {
+				before := hosts[n].written()
+				err := hosts[n].run(ctx, "bandwidth: 1Mbit/s\n")
+				return hosts[n].written() - before, err
+			})
+			if err != nil {
+				return err
+			}
+			r.add(one)
+			r.Verdicts.AtMost(c.name+": node's memory", float64(one.PeakRSS)/(1<<20), 256, "MiB")
 		}
 		for _, h := range hosts {
 			if err := errors.Join(h.run(ctx, ""), disks.Equal(i.file, filepath.Join(h.dir, "images", "i-1.0.0.raw")), os.RemoveAll(h.dir)); err != nil {
 				return err
 			}
 		}
-		r.add(one)
-		r.Verdicts.AtMost(c.name+": node's memory", float64(one.PeakRSS)/(1<<20), 256, "MiB")
 		return r.onNginx(ctx, s, c, i)
 	})
 }

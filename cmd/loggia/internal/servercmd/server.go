@@ -225,6 +225,9 @@ func adjustMemoryLimit(ctx context.Context, n *node.Node, memory memlimit.Server
 		needs := memlimit.ServerNeeds()
 		held := n.SetSpareMemory(spare)
 		limit, want := memory.WithSpare(held).Limits(n.HostCount(), needs)
+		if n.ServesCrowd() { // spare buffers then raise the limit only as far as necessary
+			_, want = memory.Limits(n.HostCount(), needs)
+		}
 		short := needs > limit
 		spare = memory.Spare(n.HostCount())
 		if short {
