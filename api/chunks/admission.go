@@ -3,6 +3,7 @@ package chunks
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -20,7 +21,9 @@ const (
 	// maxQueueTime is below the 1 minute of silence after which clients time out.
 	maxQueueTime     = 30 * time.Second
 	standstillFactor = 10
-	minRetryAfter    = 2 * time.Second
+	// keptPerSlot limits the refused requests whose connections stay open for their retry, at about 50 KiB each.
+	keptPerSlot   = 10
+	minRetryAfter = 2 * time.Second
 )
 
 // readQueue admits the requests of one route that reads image data.
@@ -28,6 +31,7 @@ type readQueue struct {
 	slots   *admission.Limiter
 	waiting tally.Counts // by tenant
 	last    atomic.Pointer[passage]
+	kept    chan struct{} // semaphore; see keptPerSlot
 }
 
 // passage is the last request that has left a queue, or the first that has entered it.
@@ -46,12 +50,13 @@ func newReadQueue(capacity int) *readQueue {
 		MaxQueued:    maxQueued * 7 / 8, // one user leaves room for the tenant's others
 		StallTimeout: admission.StallTimeout,
 	})}
+	q.kept = make(chan struct{}, keptPerSlot*capacity)
 	q.last.Store(&passage{time.Now(), time.Now()})
 	return q
 }
 
 // acquire waits for a slot, or returns when to try again. If the queue is full, that is as long as requests wait in it.
-// An earlier return would only cost another TLS handshake, and thousands of those delay all other clients.
+// An earlier return would only be refused again.
 func (q *readQueue) acquire(ctx context.Context) (slot *admission.Slot, retryAfter time.Duration) {
 	request := admission.RequestFor(ctx, 1)
 	arrived := time.Now()
@@ -74,6 +79,19 @@ func (q *readQueue) acquire(ctx context.Context) (slot *admission.Slot, retryAft
 	return slot, minRetryAfter
 }
 
+// keepConnection reports whether a refused request's connection may stay open until the retry. That costs memory, but
+// thousands of new TLS handshakes would delay all other clients.
+func (q *readQueue) keepConnection(w http.ResponseWriter, r *http.Request, retryAfter time.Duration) bool {
+	select {
+	case q.kept <- struct{}{}:
+	default:
+		return false
+	}
+	defer time.AfterFunc(retryAfter, func() { <-q.kept })
+	_, err := io.Copy(io.Discard, respond.Body(w, r, maxAsks))
+	return err == nil
+}
+
 // admit runs a handler once the queue has admitted the request.
 func (h *Handler) admit(q *readQueue, next http.HandlerFunc, w http.ResponseWriter, r *http.Request) {
 	w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
@@ -81,7 +99,9 @@ func (h *Handler) admit(q *readQueue, next http.HandlerFunc, w http.ResponseWrit
 	if slot == nil {
 		seconds := int(retryAfter / time.Second)
 		w.Header().Set("Retry-After", strconv.Itoa(seconds))
-		w.Header().Set("Connection", "close") // idle connections cost memory too
+		if !q.keepConnection(w, r, retryAfter) {
+			w.Header().Set("Connection", "close")
+		}
 		respond.Error(h.log, w, r, &gallery.Error{
 			Kind:    gallery.ErrLimit,
 			Op:      "read disk",

@@ -65,3 +65,17 @@ func TestFullQueueAsksToWaitAsLongAsItsRequestsDo(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlySomeRefusedConnectionsStayOpen(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		queue := newReadQueue(1)
+		for range 2 {
+			for n := range keptPerSlot + 1 {
+				if kept := queue.keepConnection(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), time.Second); kept != (n < keptPerSlot) {
+					t.Errorf("connection %d stays open: %t", n, kept)
+				}
+			}
+			time.Sleep(2 * time.Second)
+		}
+	})
+}

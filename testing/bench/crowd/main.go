@@ -19,7 +19,7 @@ var (
 	binary    = flag.String("loggia", "bin/loggia", "the binary")
 	nginxPath = flag.String("nginx", "nginx", "the nginx binary; empty leaves its rows out")
 	out       = flag.String("out", "", "directory for crowd.json")
-	selected  = flag.String("rows", ".", "a regular expression that selects from feeds, pulls, agents, cache, outage and stores")
+	selected  = flag.String("rows", ".", "a regular expression that selects from feeds, long-feeds, pulls, long-pulls, agents, cache, outage and stores")
 	slowCount = flag.Int("slow", 1000, "slow downloads and slow pulls")
 	readers   = flag.Int("readers", 40, "agents, staggered readers, and readers of rate-limited stores")
 	imageMiB  = flag.Int64("mib", 256, "size of the large image")
@@ -62,7 +62,8 @@ func run(ctx context.Context) (err error) {
 		name string
 		run  func(context.Context) error
 	}{
-		{"feeds", r.slowFeeds}, {"pulls", r.slowPulls}, {"agents", r.agents}, {"cache", r.cache}, {"outage", r.outage}, {"stores", r.stores},
+		{"feeds", r.slowFeeds}, {"long-feeds", r.longFeeds}, {"pulls", r.slowPulls}, {"long-pulls", r.longPulls},
+		{"agents", r.agents}, {"cache", r.cache}, {"outage", r.outage}, {"stores", r.stores},
 	} {
 		if !wanted.MatchString(row.name) {
 			r.Verdicts.Skip(row.name, "not selected")

@@ -28,58 +28,61 @@ func slowCrowd(name string, duration time.Duration) crowd {
 }
 
 func (r *report) slowFeeds(ctx context.Context) error {
+	return r.slow(ctx, (*site).download, slowCrowd("slow feed downloads", 0))
+}
+
+func (r *report) longFeeds(ctx context.Context) error {
 	large := slowCrowd("slow feed downloads, start of a large image, HTTP/2", *slowTime)
 	large.http2 = true
-	return r.slow(ctx, (*site).download, slowCrowd("slow feed downloads", 0), large)
+	return r.slow(ctx, (*site).download, large)
 }
 
 func (r *report) slowPulls(ctx context.Context) error {
-	// Each of these pulls has 4 connections, and they outlast the 2 minutes after which a pull without progress gives up.
-	large := slowCrowd("slow pulls, start of a large image", *slowTime*9/4)
-	return r.slow(ctx, (*site).pull, slowCrowd("slow pulls", 0), large)
+	return r.slow(ctx, (*site).pull, slowCrowd("slow pulls", 0))
 }
 
-// slow runs each crowd, and meanwhile times the pulls of another tenant.
-func (r *report) slow(ctx context.Context, read func(*site, context.Context, crowd, *image) (int64, error), crowds ...crowd) error {
+func (r *report) longPulls(ctx context.Context) error {
+	// Each of these pulls has 4 connections, and they outlast the 2 minutes after which a pull without progress gives up.
+	large := slowCrowd("slow pulls, start of a large image", *slowTime*9/4)
+	return r.slow(ctx, (*site).pull, large)
+}
+
+// slow runs a crowd, and meanwhile times the pulls of another tenant.
+func (r *report) slow(ctx context.Context, read func(*site, context.Context, crowd, *image) (int64, error), c crowd) error {
 	return withSite(ctx, siteOptions{}, func(s *site) error {
 		other, err := s.addTenant(ctx)
 		if err != nil {
 			return err
 		}
-		for _, c := range crowds {
-			mib := int64(smallMiB)
-			if c.duration > 0 {
-				mib = *imageMiB
-			}
-			i, err := s.publishInFeed(ctx, mib, home)
-			if err := errors.Join(err, s.restart(ctx)); err != nil {
-				return err
-			}
-			usual, err := other.timePulls(ctx, 0)
-			if err != nil {
-				return err
-			}
-
-			var beside errgroup.Group
-			var crowded float64
-			beside.Go(func() (err error) {
-				_ = backoff.Sleep(ctx, arrivalTime)
-				crowded, err = other.timePulls(ctx, *slowTime/12)
-				return err
-			})
-			one, err := c.run(ctx, loggia, s.Node(home).PID(), func(ctx context.Context, _ int) (int64, error) { return read(s, ctx, c, i) })
-			if err := errors.Join(err, beside.Wait()); err != nil {
-				return err
-			}
-			one.OtherTenant = crowded / usual
-			r.add(one)
-			r.Verdicts.AtMost(c.name+": node's memory", float64(one.PeakRSS)/(1<<20), 512, "MiB")
-			r.Verdicts.AtMost(c.name+": another tenant's pull, of its usual time", one.OtherTenant, 2, "x")
-			if err := r.onNginx(ctx, s, c, i); err != nil {
-				return err
-			}
+		mib := int64(smallMiB)
+		if c.duration > 0 {
+			mib = *imageMiB
 		}
-		return nil
+		i, err := s.publishInFeed(ctx, mib, home)
+		if err := errors.Join(err, s.restart(ctx)); err != nil {
+			return err
+		}
+		usual, err := other.timePulls(ctx, 0)
+		if err != nil {
+			return err
+		}
+
+		var beside errgroup.Group
+		var crowded float64
+		beside.Go(func() (err error) {
+			_ = backoff.Sleep(ctx, arrivalTime)
+			crowded, err = other.timePulls(ctx, *slowTime/12)
+			return err
+		})
+		one, err := c.run(ctx, loggia, s.Node(home).PID(), func(ctx context.Context, _ int) (int64, error) { return read(s, ctx, c, i) })
+		if err := errors.Join(err, beside.Wait()); err != nil {
+			return err
+		}
+		one.OtherTenant = crowded / usual
+		r.add(one)
+		r.Verdicts.AtMost(c.name+": node's memory", float64(one.PeakRSS)/(1<<20), 512, "MiB")
+		r.Verdicts.AtMost(c.name+": another tenant's pull, of its usual time", one.OtherTenant, 2, "x")
+		return r.onNginx(ctx, s, c, i)
 	})
 }
 
