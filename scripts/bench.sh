@@ -9,6 +9,7 @@ shift
 benchmarks='throughput  publish, replicate and pull compared with zstd and a plain copy (the default)
 peers       the same compared with other tools (STORE=minio, versitygw or filesystem)
 links       transfers over long and slow links, compared with s5cmd
+formats     xz, qcow2 and VMDK files, compared with qemu-img, xz and curl
 delta       bytes, time and memory of delta compression
 feeds       downloads from a feed, compared with docker-registry
 crowd       1,000 slow readers, the disk cache and 10 stores, compared with nginx
@@ -66,6 +67,12 @@ links)
     scripts/images.sh - v1
   fi
   compare -s5cmd "$s5cmd" -image "$LOGGIA_IMAGES/v1.raw" -out "$BENCH_OUT/$name" "$@"
+  ;;
+formats)
+  scripts/setup.sh demo test
+  "$GO" run ./scripts/s3install minio
+  scripts/images.sh - v1
+  compare "${paths[@]}" "$@"
   ;;
 delta)
   scripts/setup.sh demo
