@@ -7,7 +7,7 @@ import (
 	"github.com/klauspost/compress/zlib"
 )
 
-// zlibLevel keeps a VMDK within 4% of its size with the standard library's default level.
+// zlibLevel keeps the VMDK of a Debian disk within 4% of its size with the standard library's default level.
 const zlibLevel = 5
 
 // Deflate implements diskformat.Deflate. Its readers decompress on demand, so the caller limits their output.

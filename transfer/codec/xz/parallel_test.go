@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/codec"
 )
@@ -123,7 +124,7 @@ func TestBlocksReportDamageAsReadDoes(t *testing.T) {
 	rnd := seeded.Rand(t)
 	for _, name := range []string{"sized", "unsized"} {
 		file := sample(t, name)
-		for at := range file {
+		for at := 0; at < len(file); at += 1 + rnd.IntN(scale.Of(8, 1)) {
 			changed := bytes.Clone(file)
 			changed[at] ^= 1 << rnd.IntN(8)
 			if err := errors.Join(compareReaders(changed, 1<<20, 2, 1<<30), compareReaders(file[:at], 1<<20, 2, 1<<30)); err != nil {
