@@ -204,6 +204,25 @@ func TestSecondNodeTakesOver(t *testing.T) {
 	})
 }
 
+func TestSecondNodeFollowsAStateThatChangesBack(t *testing.T) {
+	scenario(t, func(t *testing.T, h *harness) {
+		_, stop := h.start(1)
+		second, _ := h.start(2)
+		h.publish(1)
+		<-time.After(maxLag)
+		h.publish(2)
+		<-time.After(standbyDelay / 3)
+		h.expect("1 2")
+		stop()
+		h.remove(2)
+		<-time.After(2 * maxLag)
+		h.expect("1")
+		if problems := second.Problems(); len(problems) > 0 {
+			t.Errorf("problems: %+v", problems)
+		}
+	})
+}
+
 func TestNothingBelowItsClusterVersion(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		h := newHarness(t, feature.StoreCatalogs-1)

@@ -58,6 +58,7 @@ type judge struct {
 	revoked    map[gallery.VersionRef]bool
 	newcomers  map[gallery.VersionRef]resource.Finding // later versions that the state lacks, or has with other content
 	confirmed  map[gallery.VersionRef]bool             // versions of the cluster that were published again later, with the same content
+	deleted    map[gallery.VersionRef]*catalog.Version // newcomers that an entry shows as soft-deleted
 	unreadable map[gallery.Domain][]record
 	lastChange map[resourceName]time.Time         // according to any later entry
 	describers map[resourceName][]gallery.StoreID // see describedBy
@@ -72,6 +73,7 @@ func newJudge(r reading, out *verdict) *judge {
 		revoked:    map[gallery.VersionRef]bool{},
 		newcomers:  map[gallery.VersionRef]resource.Finding{},
 		confirmed:  map[gallery.VersionRef]bool{},
+		deleted:    map[gallery.VersionRef]*catalog.Version{},
 		unreadable: map[gallery.Domain][]record{},
 		lastChange: map[resourceName]time.Time{},
 	}

@@ -84,8 +84,12 @@ func (j *judge) judgeUnknownVersion(rec record, ref gallery.VersionRef, row *gal
 		f.Detail += ", and revoked: " + entry.Revocation.Reason
 		j.revoked[nameKey(ref)] = true
 	}
-	switch {
-	case !entry.Deleted.IsZero():
+	if !entry.Deleted.IsZero() {
+		j.deleted[nameKey(ref)] = entry
+	}
+	switch gone := j.deleted[nameKey(ref)]; {
+	case gone == entry, gone != nil && gone.Created.Equal(entry.Created) && gone.Deleted.After(rec.writer.Recovered):
+		// An abandoned restore may have written this entry from a backup that lacked the deletion.
 		f.Conflict = "it was soft-deleted; get it with loggia rescue pull --allow-deleted, or dismiss it"
 	case deleted != nil:
 		f.Conflict = "its number was used again; purge the cluster's soft-deleted version, and repeat the takeover"

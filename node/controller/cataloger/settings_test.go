@@ -232,3 +232,19 @@ func TestGarbageCollectionWaitsForTheTakeoverOfALaterReplica(t *testing.T) {
 		h.Must(h.retire(plain))
 	})
 }
+
+func TestAbandonedRestoreHidesNoSoftDeletion(t *testing.T) {
+	afterRestore(t, func(t *testing.T, h *recovered) {
+		g := *h.View().Gallery(ct.Image.GalleryRef)
+		g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
+		h.Do(&command.GalleryPut{Gallery: g})
+		h.publish(1)
+		older := h.backup()
+		h.publish(2)
+		newer := h.backup()
+		h.remove(2)
+		h.restore(newer)
+		h.restore(older)
+		h.lists("version:2?")
+	})
+}

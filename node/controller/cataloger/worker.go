@@ -65,6 +65,8 @@ type worker struct {
 type revision struct {
 	generation uint64
 	sum        catalog.Hash
+	// superseded is set once the state has differed. Another node may have written that state, even if it has changed back.
+	superseded bool
 }
 
 type lag struct {
@@ -112,9 +114,10 @@ func (w *worker) reconcile(ctx context.Context, r reading) (time.Duration, error
 		return recoveryListInterval, err
 	}
 
-	target := revision{cluster.Generation, r.want.summary.sum}
+	target := revision{generation: cluster.Generation, sum: r.want.summary.sum}
 	first := w.isFirst(r.view)
 	if w.synced != target {
+		w.synced.superseded = true
 		behind := w.noteLag("its entries are still being written")
 		if wait := standbyDelay - time.Since(behind.since); wait > 0 && !first {
 			return wait, nil
@@ -160,7 +163,7 @@ func (w *worker) sync(ctx context.Context, r reading, target revision, relist bo
 		if !ours {
 			w.forgetListing()
 		}
-		current := len(heads) == 1 && (revision{heads[0].Generation, heads[0].Sum}) == target
+		current := len(heads) == 1 && (revision{generation: heads[0].Generation, sum: heads[0].Sum}) == target
 		if !ours && current && !w.recovering {
 			w.noteSynced(target)
 			return nil
