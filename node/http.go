@@ -36,6 +36,7 @@ import (
 	"loggia/node/data/download"
 	"loggia/node/data/feeds"
 	"loggia/node/member"
+	"loggia/node/operatortoken"
 	"loggia/node/router"
 	"loggia/node/takeover"
 )
@@ -197,6 +198,8 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	h = peer.HostContactsHandler(n.hostContactsForPeer, h, log)
 	h = peer.ActivityHandler(n.segmentForPeer, h)
 	h = peer.StoreProbeHandler(r.manager, peerOf, h, log)
+	issuer := operatortoken.Issuer{Proposer: n.proposer, Reads: n.reads, History: n.history, Peers: n.peers, Log: log}
+	h = peer.OperatorTokenHandler(issuer, peerOf, h, log)
 	return n.directory.Handler(peerOf, h)
 }
 
@@ -241,6 +244,9 @@ func (n *Node) serve(clients, peers http.Handler) {
 		peers.ServeHTTP(w, r)
 	}), n.port.Peers())
 	run("client server", n.behindProxies(clients), n.port.Clients(), n.polls)
+	if err := n.dir.SaveListenAddress(n.port.Addr().String()); err != nil {
+		n.log.Warn("could not record the listen address, so `loggia operator issue-token` needs --address", "error", err)
+	}
 }
 
 func connContext(ctx context.Context, c net.Conn) context.Context {

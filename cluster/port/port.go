@@ -351,6 +351,12 @@ func (p *Port) DialAny(ctx context.Context, proto, addr string) (conn net.Conn, 
 	return conn, node, err
 }
 
+// DialAs is Port.DialAny with ProtoPeer, for a program that has a node's credentials and no port.
+func (n Network) DialAs(ctx context.Context, cr Credentials, addr string) (conn net.Conn, node string, err error) {
+	p := Port{o: Options{Credentials: func() Credentials { return cr }, Now: time.Now, Network: n}}
+	return p.DialAny(ctx, ProtoPeer, addr)
+}
+
 func (p *Port) dial(
 	ctx context.Context, proto, addr, node string, cr Credentials, verify func(tls.ConnectionState) error,
 ) (net.Conn, error) {

@@ -40,6 +40,8 @@ const (
 	keyFile  = "node.key"
 	caFile   = "ca.crt"
 	sealFile = "ca.sealed"
+
+	listenFile = "listen"
 )
 
 // Dir is a node's data directory.
@@ -139,6 +141,17 @@ func (d Dir) Temp() string  { return d.path("tmp") }
 
 // TokenFile returns the path of the operator's first access token.
 func (d Dir) TokenFile() string { return d.path("admin.token") }
+
+// ListenAddress returns the address at which the node listened last, or "". It is a hint for local commands.
+func (d Dir) ListenAddress() string {
+	text, _ := os.ReadFile(d.path(listenFile))
+	return string(bytes.TrimSpace(text))
+}
+
+// SaveListenAddress sets ListenAddress. Each start calls it, so the file need not survive a crash.
+func (d Dir) SaveListenAddress(address string) error {
+	return os.WriteFile(d.path(listenFile), []byte(address+"\n"), 0o600)
+}
 
 func (d Dir) path(name string) string { return filepath.Join(string(d), name) }
 

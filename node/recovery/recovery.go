@@ -10,7 +10,9 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
+	"loggia/api/authn"
 	"loggia/cluster/consensus"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
@@ -141,14 +143,25 @@ func (s *Survivor) Recover(p Plan) error {
 			steps = append(steps, &command.NodeRemove{ID: m.ID})
 		}
 	}
-	if _, err := os.Stat(s.dir.TokenFile()); err == nil {
-		return s.restartLog(steps, self.Address)
+	if !s.hasAdminToken() {
+		token := newAdminToken()
+		if err := token.save(s.dir); err != nil { // first, so that a crash cannot leave a recovered node without it
+			return err
+		}
+		steps = append(steps, token.put)
 	}
-	token := newAdminToken() // only the first node had an admin token file, and that node may be lost
-	if err := s.restartLog(append(steps, token.put), self.Address); err != nil {
-		return err
+	return s.restartLog(steps, self.Address)
+}
+
+// hasAdminToken reports whether the token file holds an operator token that the state knows and that does not expire.
+func (s *Survivor) hasAdminToken() bool {
+	text, _ := os.ReadFile(s.dir.TokenFile()) // an unreadable file holds none
+	id, hash, err := authn.ParseToken(strings.TrimSpace(string(text)))
+	if err != nil {
+		return false
 	}
-	return token.save(s.dir)
+	row := s.m.View().AccessToken(gallery.TokenID(id))
+	return row != nil && row.Hash == hash && row.Owner == "" && row.Expires.IsZero()
 }
 
 // renewed returns the commands that record a recovery. others is true if other nodes survive too. A sole survivor first

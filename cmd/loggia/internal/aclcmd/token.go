@@ -3,6 +3,8 @@ package aclcmd
 import (
 	"cmp"
 	"errors"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -62,22 +64,64 @@ func Token(env *cli.Env) *cobra.Command {
 				return env.UI.Print(l.Value, t)
 			}),
 		},
-		&cobra.Command{
-			Use:   "delete TOKEN",
-			Short: "Revoke an access token, by name or id",
-			Args:  cobra.ExactArgs(1),
-			Long: `A name selects the token that has not expired, if there is one. The cluster removes expired tokens after
-30 days, unless a mirror, a download URL or a join token that they have created is still in use.`,
-			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-				id, err := lookup.Token(cmd.Context(), cl, args[0])
-				if err != nil {
-					return err
-				}
-				return cl.DeleteToken(cmd.Context(), id)
-			}),
-		},
+		deleteTokenCommand(env),
 	)
 	return cmd
+}
+
+func deleteTokenCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "delete TOKEN",
+		Short: "Revoke an access token, by name or id",
+		Args:  cobra.ExactArgs(1),
+		Long: `A name selects the token that has not expired, if there is one. The cluster removes expired tokens after
+30 days, unless a mirror, a download URL or a join token that they have created is still in use.`,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			id, err := lookup.Token(cmd.Context(), cl, args[0])
+			if err != nil {
+				return err
+			}
+			all, _ := cl.Tokens(cmd.Context()) // only for the warning; an operator may always list them
+			if warning := lockoutWarning(all.Value, id, time.Now()); warning != "" {
+				env.UI.Warnf("%s; to get another, run on a node: loggia operator issue-token --data DIR", warning)
+			}
+			if err := env.UI.Confirm(cmd, "Permanently delete token "+args[0]+"?"); err != nil {
+				return err
+			}
+			if err := cl.DeleteToken(cmd.Context(), id); err != nil {
+				return err
+			}
+			env.UI.Report("Deleted token " + args[0] + ".")
+			return nil
+		}),
+	}
+	output.AddYesFlag(cmd)
+	return cmd
+}
+
+// lockoutWarning says how the deletion of a token ends the operator's access, or returns "" if it does not.
+func lockoutWarning(all []v1.Token, id string, now time.Time) string {
+	var deleted *v1.Token
+	var lastExpiry time.Time
+	for _, t := range all {
+		switch {
+		case t.Principal != "" || !t.Expires.IsZero() && !t.Expires.After(now):
+		case strings.EqualFold(t.ID, id):
+			deleted = &t
+		case t.Expires.IsZero():
+			return ""
+		case t.Expires.After(lastExpiry):
+			lastExpiry = t.Expires
+		}
+	}
+	switch {
+	case deleted == nil:
+	case lastExpiry.IsZero():
+		return "this is the last operator token"
+	case deleted.Expires.IsZero():
+		return "the last remaining operator token expires at " + printable.Time(lastExpiry)
+	}
+	return ""
 }
 
 // warnIfNameTaken warns if another object already has the name of a newly created one, since names need not be unique.

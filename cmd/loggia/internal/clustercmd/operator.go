@@ -61,6 +61,7 @@ A witness passes the leadership on, and so does a voter that fewer nodes reach t
 
 	cmd.AddCommand(caCommand(env), gossipKeyCommand(env), expiryCommand(env), downloadsCommand(env), rescuecmd.Takeover(env))
 	cmd.AddCommand(raft, collectCommand(env), recoverCommand(env.UI), backupCommand(env), verifyBackupCommand(env.UI), restoreCommand(env))
+	cmd.AddCommand(issueTokenCommand(env))
 	return cmd
 }
 

@@ -36,7 +36,7 @@ import (
 // notWalked matches the commands that the walk must not run: those that call no node, servers, and those that need
 // another service or change this machine.
 var notWalked = regexp.MustCompile(`^(help|man|completion|context|logout|config|init|server|dev|nbd|migrate|boot-test|` +
-	`rescue (list|pull)|bundle (show|extract)|app (install|remove|run|status|update)|operator (restore|recover|verify-backup))`)
+	`rescue (list|pull)|bundle (show|extract)|app (install|remove|run|status|update)|operator (restore|recover|issue-token|verify-backup))`)
 
 // ownExamples replace the examples that would fail before their first request.
 var ownExamples = map[string][]string{
