@@ -8,11 +8,10 @@ import (
 	"io/fs"
 
 	"loggia/api/client"
-	"loggia/diskformat"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
 	"loggia/internal/clierr"
-	"loggia/transfer/image"
 	"loggia/transfer/pull"
 )
 
@@ -54,22 +53,9 @@ var codes = []struct {
 	{gallery.ErrUnavailable, Unreachable},
 	{client.ErrRejected, Unreachable},
 	{context.Canceled, Interrupted},
-	{diskformat.ErrEmpty, Usage},
-	{diskformat.ErrNotRegular, Usage},
-	{diskformat.ErrUnaligned, Usage},
-	{diskformat.ErrFormat, Usage},
-	{diskformat.ErrTruncated, Usage},
-	{diskformat.ErrInconsistent, Usage},
-	{diskformat.ErrExternal, Usage},
-	{diskformat.ErrEncrypted, Usage},
-	{diskformat.ErrUnsupported, Usage},
-	{diskformat.ErrTooLarge, Usage},
-	{diskformat.ErrChanged, Usage},
-	{image.ErrChecksum, Usage},
 	{appinstall.ErrInvalid, Usage},
 	{appinstall.ErrNotInstalled, NotFound},
 	{pull.ErrOutput, Usage},
-	{fs.ErrNotExist, Unreachable},
 }
 
 // Code returns the exit code of a command that returned err.
@@ -84,6 +70,12 @@ func Code(err error) int {
 		if errors.Is(err, e.kind) {
 			return e.code
 		}
+	}
+	switch {
+	case publish.InvalidInput(err):
+		return Usage
+	case errors.Is(err, fs.ErrNotExist):
+		return Unreachable
 	}
 	return Failed
 }

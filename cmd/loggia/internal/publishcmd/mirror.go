@@ -88,10 +88,7 @@ func mirrorCreate(env *cli.Env) *cobra.Command {
 			if dryRun {
 				return previewMirror(ctx, env.UI, cl, g, i, s)
 			}
-			if err := NewPublisher(env.UI, cl).EnsureImage(ctx, g, i, s.Location); err != nil {
-				return err
-			}
-			m, err := cl.PutMirror(ctx, g, i, s)
+			m, err := NewPublisher(env.UI, cl).Mirror(ctx, g, i, s)
 			if err != nil {
 				return err
 			}

@@ -16,7 +16,7 @@ import (
 
 // prepare applies the defaults, checks the rules and creates a missing gallery and definition. It returns the version
 // and the request for its uploads. If the version exists, it returns them with errVersionExists.
-func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, request v1.UploadRequest, err error) {
+func (p Publisher) prepare(ctx context.Context, r Request, made *parents) (v v1.Version, request v1.UploadRequest, err error) {
 	v = r.Version
 	found, err := p.lookUp(ctx, v)
 	if err != nil {
@@ -36,22 +36,22 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 		}
 	}
 
-	definitionID := image.ID
-	created := false
-	if definitionID == "" {
-		if definitionID, created, err = p.completeDefinition(ctx, definition, v.Location, image.Name == ""); err != nil {
+	request = v1.UploadRequest{Base: r.Bases, EncryptionSet: v.EncryptionSet, Location: otherThan(connected, v.Location)}
+	if found.version != nil && len(r.Sources) > 0 {
+		if err := p.checkPlacement(ctx, v, request); err != nil {
 			return v, request, err
 		}
 	}
 
-	request = v1.UploadRequest{
-		Base:          r.Bases,
-		Target:        definitionID + "/versions/" + v.Name,
-		EncryptionSet: v.EncryptionSet,
-		Location:      otherThan(connected, v.Location),
+	definitionID := image.ID
+	if definitionID == "" {
+		if definitionID, err = p.completeDefinition(ctx, definition, v.Location, image.Name == "", made); err != nil {
+			return v, request, err
+		}
 	}
+	request.Target = definitionID + "/versions/" + v.Name
 
-	if created { // it has no versions
+	if made.definition.Name != "" { // it has no versions
 		return v, request, p.review(ctx, r, v, image)
 	}
 	switch {
@@ -124,40 +124,30 @@ func (p Publisher) regions(ctx context.Context, op string) (connected string, al
 	return s.Region, s.Regions, err
 }
 
-// ensureDefinition creates a definition and its gallery if they are missing, and returns the definition's ARM id.
-func (p Publisher) ensureDefinition(ctx context.Context, d v1.Image, location string) (string, error) {
-	found, err := p.Client.Image(ctx, d.Gallery, d.Name)
-	if err == nil && found.ID != "" {
-		return found.ID, nil
-	}
-	id, _, err := p.completeDefinition(ctx, d, location, err != nil)
-	return id, err
-}
-
 // completeDefinition returns the ARM id of a definition whose lookup has returned no id. If missing is set, the lookup
-// did not find the definition at all, and completeDefinition first tries to create it. created reports whether it did.
-func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location string, missing bool) (id string, created bool, err error) {
+// did not find the definition at all, and completeDefinition first tries to create it.
+func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location string, missing bool, made *parents) (string, error) {
 	cl := p.Client
 	if missing {
-		made, err := p.createDefinition(ctx, d, location)
-		if err != nil || made.ID != "" {
-			return made.ID, err == nil, err
+		err := p.createDefinition(ctx, d, location, made)
+		if err != nil || made.definition.ID != "" {
+			return made.definition.ID, err
 		}
 		// A publisher may have a role on the definition only. Older servers return an id for the gallery only.
 		if found, err := cl.Image(ctx, d.Gallery, d.Name); err == nil && found.ID != "" {
-			return found.ID, false, nil
+			return found.ID, nil
 		}
 	}
 	g, err := cl.Gallery(ctx, d.Gallery)
 	if app, ok := strings.CutPrefix(d.Name, "@"); ok {
-		return g.ID + "/applications/" + app, false, err
+		return g.ID + "/applications/" + app, err
 	}
-	return g.ID + "/images/" + d.Name, false, err
+	return g.ID + "/images/" + d.Name, err
 }
 
 // createDefinition creates a definition and, if it is missing, its gallery. A typo would go unnoticed, so it reports both
-// and names a similar one that exists. The result is empty unless it has created the definition.
-func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location string) (v1.Image, error) {
+// and names a similar one that exists. It records what it has created.
+func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location string, created *parents) error {
 	cl := p.Client
 	onlyNew := client.Precondition{OnlyNew: true}
 	similar := lookup.Suggest(ctx, cl, d.Gallery, d.Name)
@@ -169,8 +159,10 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 
 	g, err := cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)
 	report(err, "created gallery "+d.Gallery)
-	if err := IgnoreConflict(g, err); err != nil {
-		return v1.Image{}, err
+	if err == nil {
+		created.gallery = g
+	} else if err := IgnoreConflict(g, err); err != nil {
+		return err
 	}
 
 	made, err := cl.PutImage(ctx, d, onlyNew)
@@ -185,10 +177,10 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 	if err == nil && similar != "" && p.Warn != nil {
 		p.Warn(fmt.Sprintf("%s did not exist; did you mean %s?", name, similar))
 	}
-	if err != nil {
-		return v1.Image{}, IgnoreConflict(made, err)
+	if err == nil {
+		created.definition = made
 	}
-	return made, nil
+	return IgnoreConflict(made, err)
 }
 
 // IgnoreConflict ignores the errors that a resource already exists or that the caller may not create it. The next

@@ -80,8 +80,10 @@ type Result struct {
 // Publish uploads the sources and creates the version. It does not wait for replication.
 // If the version exists with the same content and settings, Publish returns it, so that a command can be repeated.
 // Publish first makes sure that such a version is readable; see Cure.
-func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
-	v, request, err := p.prepare(ctx, r)
+func (p Publisher) Publish(ctx context.Context, r Request) (_ Result, err error) {
+	var made parents
+	defer func() { p.undoIfInvalid(ctx, &made, err) }()
+	v, request, err := p.prepare(ctx, r, &made)
 	result := Result{Version: v}
 	if err == nil {
 		p.checkFirmware(ctx, r)
@@ -106,10 +108,6 @@ func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
 
 // create uploads the sources for the prepared version v, and writes it.
 func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRequest, r Request) (_ v1.Version, err error) {
-	if err := p.checkPlacement(ctx, v, request); err != nil {
-		return v, err
-	}
-
 	var uploads []string
 	defer func() { p.discardIfRefused(ctx, err, uploads...) }()
 	if v.App != nil {

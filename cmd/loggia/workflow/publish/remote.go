@@ -23,8 +23,10 @@ const copyAPIVersion = "2024-03-03"
 
 // Import creates a version whose disk a node downloads. If the version already exists as an import, the request is sent
 // again, which retries an import that has failed.
-func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (v1.Version, error) {
-	v, _, err := p.prepare(ctx, r)
+func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (_ v1.Version, err error) {
+	var made parents
+	defer func() { p.undoIfInvalid(ctx, &made, err) }()
+	v, _, err := p.prepare(ctx, r, &made)
 	if errors.Is(err, errVersionExists) {
 		old, failed := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
 		if err := checkNotRevoked(old); err != nil {
@@ -60,7 +62,9 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 		Architecture:     like.Architecture,
 		Features:         featuresOf(like, path.Base(sourceID)),
 	}
-	v, upload, err := p.prepare(ctx, r)
+	var made parents
+	defer func() { p.undoIfInvalid(ctx, &made, err) }()
+	v, upload, err := p.prepare(ctx, r, &made)
 	if err != nil {
 		return v, err
 	}
@@ -108,14 +112,20 @@ func featuresOf(image v1.Image, version string) (features []v1.Feature) {
 	return features
 }
 
-// EnsureImage creates an image and its gallery as a publish would, if they are missing.
-func (p Publisher) EnsureImage(ctx context.Context, gallery, image, location string) error {
+// Mirror sets the mirror of an image. It creates a missing image and gallery as a publish would.
+func (p Publisher) Mirror(ctx context.Context, gallery, image string, s v1.MirrorSettings) (m v1.Mirror, err error) {
 	definition := Request{Version: v1.Version{Gallery: gallery, Image: image}}.definition()
-	err := checkDefinition(definition)
-	if err == nil {
-		_, err = p.ensureDefinition(ctx, definition, location)
+	if err := checkDefinition(definition); err != nil {
+		return m, err
 	}
-	return err
+	var made parents
+	defer func() { p.undoIfInvalid(ctx, &made, err) }()
+	if _, missing := p.Client.Image(ctx, gallery, image); missing != nil {
+		if _, err := p.completeDefinition(ctx, definition, s.Location, true, &made); err != nil {
+			return m, err
+		}
+	}
+	return p.Client.PutMirror(ctx, gallery, image, s)
 }
 
 // remoteWorkers is how many parts of a remote disk are read at once. More would evict each other from its block cache.
