@@ -36,7 +36,7 @@ func StoreProblems(s v1.StoreStatus) (out []v1.Problem) {
 	case s.State != "ok":
 		add(StoreDown, detail, "Check that a node of the region runs and can reach "+s.Location+".")
 	case s.Free < s.Total/10:
-		add(StoreLow, detail, spaceAdvice)
+		add(StoreLow, "low on space"+strings.TrimPrefix(detail, s.State), spaceAdvice)
 	}
 
 	if s.Damaged > 0 {

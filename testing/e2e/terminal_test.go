@@ -44,7 +44,16 @@ func openTerminal(t *testing.T) (master, slave *os.File) {
 // An empty answer means that it must not ask.
 func (u user) atTerminal(t *testing.T, line, answer string, code int, texts ...string) string {
 	t.Helper()
+	return u.atTerminalOf(t, 0, line, answer, code, texts...)
+}
+
+// atTerminalOf is atTerminal with a width. A terminal with 0 columns does not tell its size.
+func (u user) atTerminalOf(t *testing.T, columns int, line, answer string, code int, texts ...string) string {
+	t.Helper()
 	master, slave := openTerminal(t)
+	if err := unix.IoctlSetWinsize(int(slave.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(columns)}); err != nil {
+		t.Fatal(err)
+	}
 	cmd := u.command(strings.Fields(line)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = slave, slave, slave
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { check, cluster, createDisk, createUser, follow, gone, logIn, open, page, row, see, step, story, table } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
-const LOW_SPACE = /: ok, .* free/; // depends on the disk of the machine that runs the test
+const LOW_SPACE = /: low on space, .* free/; // depends on the disk of the machine that runs the test
 const problems = () => page.getByRole('region', { name: 'Problems', exact: true });
 const effects = (within = problems()) => within.getByRole('group', { name: 'Problems that follow from it' }).first();
 

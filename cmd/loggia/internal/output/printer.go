@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 
 	"go.yaml.in/yaml/v3"
 
@@ -118,8 +119,17 @@ func dropStyle(n *yaml.Node) {
 
 func (p *Printer) PrintJSONLine(v any) error { return p.PrintJSON(json.Marshal(v)) }
 
+// BarsOnScreen is set while the process's terminal shows progress bars, which start at the cursor.
+var BarsOnScreen atomic.Bool
+
+// EraseBars clears the screen from the cursor's line on.
+const EraseBars = "\r\x1b[J"
+
 // Notef prints a line to standard error, where it does not disturb the output of any format.
 func (p *Printer) Notef(format string, args ...any) {
+	if BarsOnScreen.Load() && IsTerminal(p.Err) {
+		fmt.Fprint(p.Err, EraseBars)
+	}
 	fmt.Fprintln(p.Err, printable.Line(fmt.Sprintf(format, args...)))
 }
 

@@ -12,7 +12,7 @@ type Table struct {
 	Rows [][]string
 	// Secondary has the headings of the columns that move below their rows first, in this order, if the table is too wide.
 	Secondary []string
-	Wide      bool // print each row on one line, even beyond TableWidth
+	Wide      bool // print each row on one line, even beyond the terminal's width
 	WrapLast  bool // if the table is too wide, wrap its last column, and move none
 	// RedirectedWidth limits the width in a pipe or a file too. It is for commands that offer scripts --wide.
 	RedirectedWidth int

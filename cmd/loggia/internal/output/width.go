@@ -3,6 +3,7 @@ package output
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"regexp"
@@ -11,13 +12,36 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golang.org/x/term"
+
+	"loggia/internal/logqueue"
 	"loggia/internal/printable"
 )
 
-// TableWidth is the number of columns that a table is fitted into, unless the output is redirected.
+// TableWidth is the width of an output that is not a terminal, or of a terminal that does not tell its size.
 const TableWidth = 100
 
-const columnGap = 2
+const (
+	columnGap = 2
+	// minTextWidth is the narrowest column into which text is wrapped.
+	minTextWidth = 20
+)
+
+// Width returns the number of columns that the output has now.
+func (p *Printer) Width() int {
+	columns, _ := TerminalSize(p.Out)
+	return columns
+}
+
+// TerminalSize returns the current size of a terminal. For any other writer, it returns TableWidth and 0.
+func TerminalSize(w io.Writer) (columns, rows int) {
+	if f, ok := logqueue.Unwrap(w).(*os.File); ok {
+		if columns, rows, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
+			return max(columns, minTextWidth), rows
+		}
+	}
+	return TableWidth, 0
+}
 
 // word matches what is never split across lines: a time, a size, or the text up to a space or after a comma.
 var word = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:[^ ]+|[\d.]+ (?:[KMGTP]i)?B\b[^ ]*|[^ ,]+,*|,+`)
@@ -34,7 +58,7 @@ func (p *Printer) widthLimit(t Table) int {
 	if p.Redirected() {
 		return cmp.Or(t.RedirectedWidth, math.MaxInt)
 	}
-	return TableWidth
+	return p.Width()
 }
 
 // widths returns the width of each column, including the gap after it, and that of the table.
@@ -77,6 +101,7 @@ func (t Table) layout(limit int) []int {
 // fitted returns the lines of a table that has a heading.
 func (p *Printer) fitted(t Table) (lines []string) {
 	const indent = "    "
+	screen := p.Width()
 	widths := t.layout(p.widthLimit(t))
 	for n, row := range append([][]string{t.Head}, t.Rows...) {
 		var line string
@@ -85,12 +110,12 @@ func (p *Printer) fitted(t Table) (lines []string) {
 			if widths[i] > 0 {
 				line += fmt.Sprintf("%-*s", widths[i], printable.Line(cell))
 			} else if n > 0 && cell != "" && cell != "-" {
-				below = append(below, p.Wrap(t.Head[i]+": "+cell, TableWidth-len(indent))...)
+				below = append(below, p.Wrap(t.Head[i]+": "+cell, screen-len(indent))...)
 			}
 		}
 		lines = append(lines, strings.TrimRight(line, " "))
 		for i, text := range below {
-			if last := &lines[len(lines)-1]; i > 0 && length(*last+"  "+text) <= TableWidth {
+			if last := &lines[len(lines)-1]; i > 0 && length(*last+"  "+text) <= screen {
 				*last += "  " + text
 			} else {
 				lines = append(lines, indent+text)
@@ -117,12 +142,22 @@ func (p *Printer) Wrap(text string, width int) (lines []string) {
 	return append(lines, text[start:])
 }
 
-// WrapValues fits a table of labels and values into TableWidth. Long values continue on the next rows.
+// WrapValues fits a table of labels and values into the output. Long values continue on the next rows. If the labels leave
+// too little room, each value starts below its label.
 func (p *Printer) WrapValues(t Table) (out Table) {
 	widths, _ := t.widths()
+	screen := p.Width()
 	for _, row := range t.Rows {
 		label := row[0]
-		for _, line := range p.wrapHanging(row[1], max(TableWidth-widths[0], TableWidth/3)) {
+		if screen-widths[0] < minTextWidth && !p.Redirected() {
+			for _, line := range slices.Concat(p.Wrap(label, screen), p.wrapHanging("    "+row[1], screen)) {
+				if strings.TrimSpace(line) != "" {
+					out.Add(line)
+				}
+			}
+			continue
+		}
+		for _, line := range p.wrapHanging(row[1], screen-widths[0]) {
 			out.Add(label, line)
 			label = ""
 		}
@@ -163,6 +198,10 @@ func (p *Printer) wrapped(t Table) (lines []string) {
 		}
 		start += widths[i]
 	}
+	room := p.Width() - start
+	if room < minTextWidth && !p.Redirected() {
+		return p.fitted(t)
+	}
 	for _, row := range rows {
 		var line string
 		for i, width := range widths {
@@ -172,7 +211,7 @@ func (p *Printer) wrapped(t Table) (lines []string) {
 			lines = append(lines, strings.TrimRight(line, " "))
 			line = ""
 		}
-		for _, text := range p.wrapHanging(row[last], TableWidth-start) {
+		for _, text := range p.wrapHanging(row[last], room) {
 			lines = append(lines, fmt.Sprintf("%-*s%s", start, line, text))
 			line = ""
 		}
@@ -180,12 +219,12 @@ func (p *Printer) wrapped(t Table) (lines []string) {
 	return lines
 }
 
-// ClipLastColumn shortens the last cell of each row so that the printed table fits TableWidth.
-func (t *Table) ClipLastColumn() {
+// ClipLastColumn shortens the last cell of each row so that the printed table fits width.
+func (t *Table) ClipLastColumn(width int) {
 	widths, total := t.widths()
 	last := len(t.Head) - 1
 	for _, row := range t.Rows {
-		row[last] = Clip(row[last], max(widths[last]-columnGap-(total-TableWidth), len(t.Head[last])))
+		row[last] = Clip(row[last], max(widths[last]-columnGap-(total-width), len(t.Head[last])))
 	}
 }
 

@@ -65,12 +65,9 @@ func NewBoard(out io.Writer) *Board {
 }
 
 func newBoard(out io.Writer) *Board {
-	b := &Board{out: out, width: 100, stop: make(chan struct{}), ended: make(chan struct{})}
+	b := &Board{out: out, stop: make(chan struct{}), ended: make(chan struct{})}
 	if f, ok := logqueue.Unwrap(out).(*os.File); ok && term.IsTerminal(int(f.Fd())) && terminal.EnableEscapes(f) {
 		b.tty = true
-		if w, h, err := term.GetSize(int(f.Fd())); err == nil && w > 40 {
-			b.width, b.height = w, h
-		}
 	}
 	return b
 }
@@ -117,47 +114,70 @@ func (b *Board) run() {
 	tick := time.NewTicker(pace)
 	defer tick.Stop()
 	last := map[string]string{}
-	for {
+	for closed := false; !closed; {
 		select {
 		case <-tick.C:
-			b.draw(last)
 		case <-b.stop:
-			if b.transient {
-				b.Replace(nil)
-			}
+			closed = true
+		}
+		b.width, b.height = output.TerminalSize(b.out)
+		if closed && b.tty {
+			b.finish()
+		} else {
 			b.draw(last)
-			return
 		}
 	}
 }
 
+// draw shows the current bars. last has the line that a log got last for each bar.
 func (b *Board) draw(last map[string]string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.transient {
-		b.drawTransient()
-		return
-	}
-	if !b.tty {
+	switch {
+	case b.tty && !time.Now().Before(b.visibleAt):
+		b.redraw()
+	case !b.transient:
 		for _, n := range b.bars {
 			if s := n.Text(); last[n.Name] != s {
 				last[n.Name] = s
 				fmt.Fprintln(b.out, s)
 			}
 		}
+	}
+}
+
+// redraw leaves the cursor at the start of the bars. That position stays right when a resized terminal wraps them, and a
+// message overwrites a bar instead of being overwritten. b.mu is held.
+func (b *Board) redraw() {
+	lines := b.lines()
+	if len(lines) == 0 {
+		b.erase()
 		return
 	}
-	if b.drawn > 0 {
-		fmt.Fprintf(b.out, "\x1b[%dA", b.drawn)
-	}
-	lines := b.lines()
-	for _, line := range lines {
-		fmt.Fprintf(b.out, "\x1b[2K%s\n", line)
-	}
-	if len(lines) < b.drawn {
-		fmt.Fprint(b.out, "\x1b[J")
-	}
+	fmt.Fprintf(b.out, "\r%s\x1b[K\n\x1b[J\x1b[%dA", strings.Join(lines, "\x1b[K\n"), len(lines))
 	b.drawn = len(lines)
+	output.BarsOnScreen.Store(true)
+}
+
+// erase removes the bars from the screen. b.mu is held.
+func (b *Board) erase() {
+	if b.drawn > 0 {
+		fmt.Fprint(b.out, output.EraseBars)
+		b.drawn = 0
+		output.BarsOnScreen.Store(false)
+	}
+}
+
+// finish leaves the last state on the terminal, unless the board is transient.
+func (b *Board) finish() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.erase()
+	if !b.transient {
+		for _, line := range b.lines() {
+			fmt.Fprintln(b.out, line)
+		}
+	}
 }
 
 // lines formats the bars for the terminal. b.mu is held.

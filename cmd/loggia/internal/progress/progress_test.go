@@ -41,20 +41,19 @@ func TestLogHasALineForEachChangedBar(t *testing.T) {
 	}
 }
 
-// The cursor moves up by the number of lines drawn before.
+// The cursor rests at the start of the bars, so a redraw does not depend on how a resized terminal has wrapped them.
 func TestTerminalIsRedrawn(t *testing.T) {
 	var out strings.Builder
 	b := &Board{out: &out, tty: true, width: 80}
-	b.Set(Bar{Name: "west"})
+	b.Set(Bar{Name: "west", Note: "is being copied"})
 	b.draw(nil)
-	b.Set(Bar{Name: "east"})
+	b.width = 20
 	b.draw(nil)
-	b.draw(nil)
-	if got := strings.Count(out.String(), "\x1b[1A"); got != 1 {
-		t.Errorf("went up by one line %d times, want 1: %q", got, out.String())
-	}
-	if got := strings.Count(out.String(), "\x1b[2A"); got != 1 {
-		t.Errorf("went up by two lines %d times, want 1: %q", got, out.String())
+	b.finish()
+	const back = "\x1b[K\n\x1b[J\x1b[1A"
+	want := "\rwest          is being copied" + back + "\rwest          is be" + back + "\r\x1b[Jwest          is be\n"
+	if out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
 
@@ -66,7 +65,7 @@ func TestBoardFitsTheScreenAndClearsOldLines(t *testing.T) {
 		t.Errorf("drew %d lines on a terminal of 5", b.drawn)
 	}
 	b.Replace(make([]Bar, 1))
-	if b.draw(nil); !strings.HasSuffix(out.String(), "\x1b[J") || b.drawn != 1 {
+	if b.draw(nil); !strings.HasSuffix(out.String(), "\x1b[J\x1b[1A") || b.drawn != 1 {
 		t.Errorf("want one line, and the rest of the screen cleared: %q", out.String())
 	}
 }

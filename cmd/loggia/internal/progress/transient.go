@@ -3,7 +3,6 @@ package progress
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
 )
 
@@ -26,30 +25,7 @@ func Waiting(out io.Writer, what string) (done func()) {
 	return b.Close
 }
 
-// drawTransient leaves the cursor at the start of the bars. A message that bypasses Write then overwrites a bar,
-// instead of being overwritten. b.mu is held.
-func (b *Board) drawTransient() {
-	if !b.tty || time.Now().Before(b.visibleAt) {
-		return
-	}
-	lines := b.lines()
-	if len(lines) == 0 {
-		b.erase()
-		return
-	}
-	fmt.Fprintf(b.out, "\r%s\x1b[K\n\x1b[J\x1b[%dA", strings.Join(lines, "\x1b[K\n"), len(lines))
-	b.drawn = len(lines)
-}
-
-// erase removes the bars of a transient board from the screen. b.mu is held.
-func (b *Board) erase() {
-	if b.drawn > 0 {
-		fmt.Fprint(b.out, "\r\x1b[J")
-		b.drawn = 0
-	}
-}
-
-// Write prints whole lines above the bars of a transient board.
+// Write prints whole lines above the bars.
 func (b *Board) Write(lines []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

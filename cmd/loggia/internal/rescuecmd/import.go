@@ -116,7 +116,7 @@ func runImport(cmd *cobra.Command, ui *output.Printer, stores *storeFlags, o res
 		ui.Notef("Imported %s. Keep the old stores until loggia status shows all replicas complete and loggia verify has passed.",
 			count(created, "version"))
 	}
-	for _, line := range ui.Wrap(onlyFromBackup, output.TableWidth) {
+	for _, line := range ui.Wrap(onlyFromBackup, ui.Width()) {
 		ui.Notef("%s", line)
 	}
 	return failure

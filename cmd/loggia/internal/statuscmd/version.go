@@ -29,7 +29,9 @@ func printVersionStatus(ui *output.Printer, s v1.VersionStatus) error {
 	}
 	if len(listed) > 0 {
 		fmt.Fprintln(ui.Out)
-		if err := ui.PrintTable(regionProgressTable(listed)); err != nil {
+		t := regionProgressTable(listed)
+		t.ClipLastColumn(max(ui.Width(), output.TableWidth)) // on a narrow terminal, the step moves below its row
+		if err := ui.PrintTable(t); err != nil {
 			return err
 		}
 	}
@@ -47,7 +49,7 @@ func printVersionStatus(ui *output.Printer, s v1.VersionStatus) error {
 }
 
 func regionProgressTable(regions []v1.RegionStatus) output.Table {
-	t := output.Table{Head: []string{"REGION", "STATE", "REPLICAS", "DONE", "SENT", "RATE", "ETA", "STEP"}}
+	t := output.Table{Head: []string{"REGION", "STATE", "REPLICAS", "DONE", "SENT", "RATE", "ETA", "STEP"}, Secondary: []string{"STEP"}}
 	for _, r := range regions {
 		b := regionBar(r)
 		var complete int
@@ -77,8 +79,6 @@ func regionProgressTable(regions []v1.RegionStatus) output.Table {
 			fmt.Sprintf("%d/%d", complete, len(r.Replicas)), fmt.Sprintf("%d%%", done),
 			printable.Size(sent), rate, eta, printable.Dash(activityText(p)))
 	}
-
-	t.ClipLastColumn()
 	return t
 }
 
@@ -99,8 +99,8 @@ func regionRemarks(listed, all []v1.RegionStatus) (notes []string) {
 	return notes
 }
 
-// printWrapped prints text within output.TableWidth columns, and indents the lines after the first.
+// printWrapped prints text within the output's width, and indents the lines after the first.
 func printWrapped(ui *output.Printer, text string) {
 	const indent = "  "
-	fmt.Fprintln(ui.Out, strings.Join(ui.Wrap(text, output.TableWidth-len(indent)), "\n"+indent))
+	fmt.Fprintln(ui.Out, strings.Join(ui.Wrap(text, ui.Width()-len(indent)), "\n"+indent))
 }

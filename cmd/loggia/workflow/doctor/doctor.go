@@ -136,7 +136,7 @@ func (d *doctor) checkCluster(ctx context.Context, cl *client.Client, status v1.
 }
 
 const loginAdvice = `Run "loggia login", or pass a valid token with --token-file. ` +
-	"The first node's data directory has one in admin.token."
+	"The first node's data directory has one in admin.token, and `loggia operator issue-token` makes one on any node."
 
 // fetch runs a request within the timeout, and reports its failure as a finding.
 func (d *doctor) fetch(ctx context.Context, check, subject string, request func(context.Context) error) bool {
@@ -220,7 +220,7 @@ func (d *doctor) checkStores(ctx context.Context, cl *client.Client, status v1.S
 func (d *doctor) checkStore(s v1.StoreStatus) {
 	problems := health.StoreProblems(s)
 	detail := health.StoreDetail(s.Store)
-	if len(problems) == 0 || problems[0].Detail != detail {
+	if len(problems) == 0 || problems[0].Detail != detail && problems[0].Code != health.StoreLow.Code {
 		d.add(OK, "store", s.Region+"/"+s.Name, detail, "")
 	}
 	for _, p := range problems {
