@@ -9,6 +9,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
 export CGO_ENABLED := 0
 ALL_TAGS := full,clients,devices,realimages,hosts,gray,soak,boot
+COMPILE  := scripts/compile-progress.sh $(GO) build -v
 
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
 # make lint runs vet. CACHED_TEST passes -count=1 only to the tests that can start other programs.
@@ -70,10 +71,11 @@ help-all: ## all targets
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-20s %s\n", $$1, $$2 }' Makefile
 
 build: ## build bin/loggia, a static binary
-	$(GO) build -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
+	@$(COMPILE) -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
 
 demo: build ## three regions on this machine: publish, delta, region loss, verified pull (IMAGE=file)
-	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) $(if $(IMAGE),-image "$$IMAGE")
+	@$(COMPILE) -o $(BIN)/ ./testing/demo
+	@$(BIN)/demo -loggia $(LOGGIA_BIN) $(if $(IMAGE),-image "$$IMAGE")
 
 demo-full: build ## the demo with Debian images and network namespaces (root; LOGGIA_STORE=minio)
 	@scripts/setup.sh demo
@@ -141,7 +143,7 @@ vulncheck: $(GOVULNCHECK) ## known vulnerabilities in the code that the binary c
 ##@ Tests
 
 test: ## quick tests: need only Go and Git, no root; each test's time is in bin/test-times.txt
-	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
+	@$(COMPILE) -o $(BIN)/testreport ./scripts/testreport
 	@set -o pipefail; $(CACHED_TEST) $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | \
 		$(BIN)/testreport -times $(BIN)/test-times.txt
 

@@ -24,16 +24,15 @@ done
 starters=$("$(dirname "$0")/process-packages.sh" "${build_flags[@]}" "${packages[@]}")
 
 # -export compiles what both runs share, so that they do not each compile it.
-all=$("$go" list -e -export "${build_flags[@]}" "${packages[@]}")
+all=$("$(dirname "$0")/compile-progress.sh" "$go" list -v -e -export "${build_flags[@]}" "${packages[@]}")
 uncached=() cached=()
 for package in $all; do
   if [[ $'\n'$starters$'\n' == *$'\n'$package$'\n'* ]]; then uncached+=("$package"); else cached+=("$package"); fi
 done
 
-# The runs overlap, since the first mostly waits for its programs. The second one's output is held back to keep lines whole.
-held=$(mktemp) status=0
-trap 'cat "$held"; rm -f "$held"' EXIT
-{ ((${#cached[@]} == 0)) || "$go" test -p $((jobs > 1 ? jobs - 1 : 1)) "$@" "${cached[@]}"; } >"$held" 2>&1 &
+# The runs overlap, since the first mostly waits for its programs. Each JSON event is one short write, so their lines stay whole.
+status=0
+{ ((${#cached[@]} == 0)) || "$go" test -p $((jobs > 1 ? jobs - 1 : 1)) "$@" "${cached[@]}"; } &
 ((${#uncached[@]} == 0)) || "$go" test -count=1 -p $(((jobs + 1) / 2)) "$@" "${uncached[@]}" || status=1
 wait $! || status=1
 exit "$status"
