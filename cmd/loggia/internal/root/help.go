@@ -33,6 +33,10 @@ func shortenRootHelp(root *cobra.Command) {
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		help, _, _ := root.Find([]string{"help"})
 		topic := help.Flags().Args()
+		_, rest, _ := root.Find(topic)
+		if cmd != root && help != root && len(rest) > 0 && explainTopic(cmd.OutOrStdout(), root, topic) {
+			return // the topic only starts with the name of a command
+		}
 		if cmd != root || help.Flags().Arg(0) == "all" {
 			show(cmd, args)
 			return
