@@ -10,6 +10,7 @@ public=(./api/client ./api/v1 ./api/login ./gallery/... ./diskformat ./blobstore
   ./cluster/... ./node ./node/config)
 
 release=$(scripts/release-source.sh)
+[[ ! -d $release/cmd/loggia/sdk ]] || public+=(./cmd/loggia/sdk)
 packages=$(go -C "$release" list "${public[@]}")
 exported=$(mktemp)
 trap 'rm -f "$exported"' EXIT

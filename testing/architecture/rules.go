@@ -58,6 +58,7 @@ var impure = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "
 
 var bans = []ban{
 	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal"}, false, "workflows run without flags or a terminal, so that tests and other programs can call them"},
+	{[]string{"cmd/loggia/sdk"}, []string{"loggia/node", "loggia/cluster", "loggia/fsm"}, true, "a program that publishes or pulls does not link the server"},
 	{[]string{"agent"}, []string{"loggia/node", "loggia/cluster", "loggia/fsm"}, false, "a host knows the cluster only through its API"},
 	{[]string{"fsm"}, impure, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},
 	{[]string{"gallery"}, impure, true, "rules are pure: they run in apply"},

@@ -51,6 +51,11 @@ type Settings struct {
 
 // AddFlags adds the global flags that select the cluster, the credentials and the scope.
 func (s *Settings) AddFlags(root *cobra.Command) {
+	s.addFlags(root)
+	_ = root.RegisterFlagCompletionFunc("context", CompleteContexts) // fails only for an unknown flag
+}
+
+func (s *Settings) addFlags(root *cobra.Command) {
 	s.Scope.AddFlags(root)
 	f := root.PersistentFlags()
 	f.StringSliceVar(&s.Addresses, "address", textinput.List(input.Getenv("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
@@ -59,10 +64,23 @@ func (s *Settings) AddFlags(root *cobra.Command) {
 		"file with the access token; a running command picks up a new one (LOGGIA_TOKEN_FILE)")
 	f.StringVar(&s.CACert, "cacert", input.Getenv("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
 	f.StringVar(&s.contextName, "context", input.Getenv("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
-	_ = root.RegisterFlagCompletionFunc("context", CompleteContexts) // fails only for an unknown flag
 	s.globalFlags = f
 	s.clientIDWarning = new(sync.Once)
 	s.identity = &identity{}
+}
+
+// SetFlags replaces AddFlags for a caller without a command line. An empty value leaves its flag unset.
+func (s *Settings) SetFlags(values map[string]string) error {
+	s.addFlags(&cobra.Command{})
+	for name, value := range values {
+		if value == "" {
+			continue
+		}
+		if err := s.globalFlags.Set(name, value); err != nil {
+			return clierr.Usage(err)
+		}
+	}
+	return nil
 }
 
 // Client returns a client of the cluster that flags and environment name.

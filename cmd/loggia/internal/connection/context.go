@@ -11,7 +11,6 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/workflow/contexts"
-	"loggia/cmd/loggia/workflow/setup"
 	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
@@ -114,7 +113,7 @@ func (s *Settings) dropVariable(flag string, value *string) []string {
 func (s *Settings) ContextFromFlags() (saved contexts.Context, err error) {
 	s.ignoreOtherCluster()
 	saved = contexts.Context{Addresses: NodeURLs(s.Addresses), Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup}
-	if saved.CACert, err = setup.PermanentPath("--cacert", s.CACert); err != nil {
+	if saved.CACert, err = contexts.PermanentPath("--cacert", s.CACert); err != nil {
 		return saved, err
 	}
 	cl, err := client.New(client.Options{Addresses: saved.Addresses, CACert: saved.CACert})
@@ -127,7 +126,7 @@ func (s *Settings) ContextFromFlags() (saved contexts.Context, err error) {
 		if saved.Token == "" && !s.ignoreTokenVariable {
 			saved.Token = input.Getenv("LOGGIA_TOKEN", "")
 		}
-	} else if saved.TokenFile, err = setup.PermanentPath("--token-file", s.tokenFile); err == nil {
+	} else if saved.TokenFile, err = contexts.PermanentPath("--token-file", s.tokenFile); err == nil {
 		_, err = s.currentToken()
 	}
 	return saved, err

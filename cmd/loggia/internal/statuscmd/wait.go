@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,9 +28,10 @@ import (
 
 // Goal is the set of regions to wait for: the home region, a number of regions, or all.
 type Goal struct {
-	local bool
-	all   bool
-	Count int
+	local  bool
+	region string // with local, it replaces the home region
+	all    bool
+	Count  int
 }
 
 // ParseWait parses --wait. The zero goal means that the command does not wait.
@@ -61,7 +63,7 @@ func (g Goal) reached(s v1.VersionStatus, home string) (done bool, failed []stri
 		switch r.State {
 		case "Completed":
 			completed++
-			if g.local && r.Region == home {
+			if g.local && r.Region == cmp.Or(g.region, home) {
 				return true, nil
 			}
 		case "Failed":
@@ -213,6 +215,27 @@ func WaitAndPrint(ctx context.Context, ui *output.Printer, cl *client.Client, v 
 		}
 	}
 	return ui.Print(v, describe.VersionTable(v))
+}
+
+// WaitForRegions waits until a version is complete in the named regions, or in all if none is named.
+func WaitForRegions(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, regions []string) error {
+	var goals []Goal
+	for _, region := range regions {
+		name := string(gallery.NormalizeRegion(region))
+		if !slices.ContainsFunc(v.TargetRegions, func(t v1.TargetRegion) bool { return t.Name == name }) {
+			return clierr.Usagef("cannot wait for %q: it is not a target region of %s", region, describe.VersionName(v))
+		}
+		goals = append(goals, Goal{local: true, region: name})
+	}
+	if len(goals) == 0 {
+		goals = []Goal{{all: true}}
+	}
+	for _, g := range goals {
+		if _, err := waitForGoal(ctx, ui, cl, v, g, false); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // allRegionsEnded reports whether every region has completed or failed.

@@ -29,6 +29,9 @@ type Flags struct {
 	Policy signing.Policy
 }
 
+// WithKeys returns the flags for the given values of --verify-key.
+func WithKeys(files []string) Flags { return Flags{files: files} }
+
 func (o *Flags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&o.files, "verify-key", nil,
 		"require a signature by a public key in this PEM file, or exit with 9; repeat to accept any of several keys")

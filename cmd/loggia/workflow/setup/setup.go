@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"loggia/cmd/loggia/workflow/contexts"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
 	"loggia/internal/clierr"
@@ -78,10 +79,10 @@ func (o *Options) resolvePaths() (err error) {
 			return err
 		}
 	}
-	if o.S3.CAFile, err = PermanentPath("--s3-ca-file", o.S3.CAFile); err != nil {
+	if o.S3.CAFile, err = contexts.PermanentPath("--s3-ca-file", o.S3.CAFile); err != nil {
 		return err
 	}
-	o.S3.CredentialsFile, err = PermanentPath("--s3-credentials-file", o.S3.CredentialsFile)
+	o.S3.CredentialsFile, err = contexts.PermanentPath("--s3-credentials-file", o.S3.CredentialsFile)
 	return err
 }
 
@@ -286,24 +287,6 @@ func validateConfig(text string, first bool, configDir string) error {
 		return err
 	}
 	return node.CheckConfig(loaded)
-}
-
-// PermanentPath returns a path that works from any directory and more than once.
-func PermanentPath(flag, path string) (string, error) {
-	if path == "" {
-		return "", nil
-	}
-	info, err := os.Stat(path)
-	if textinput.LooksLikeSecret(path) {
-		err = textinput.ErrSecretAsPath
-	}
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	if !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s %q: must be a regular file, because it is read again later", flag, path)
-	}
-	return filepath.Abs(path)
 }
 
 // makeDirectories creates the data and store directories, and allows a first node to create its cluster once.

@@ -1,0 +1,155 @@
+package sdk_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"loggia/cmd/loggia/sdk"
+	"loggia/cmd/loggia/workflow/dev"
+	"loggia/gallery"
+	"loggia/transfer/image"
+)
+
+var (
+	disk      = bytes.Repeat([]byte("guest bytes\x00\x01\x02\xfe\xff"), 1<<16)
+	sourceDir string
+)
+
+// TestMain runs the tests and examples in a directory with two images, and with the variables of a cluster of two regions.
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "loggia-sdk-")
+	check(err)
+	defer os.RemoveAll(dir)
+	sourceDir, err = os.Getwd()
+	check(errors.Join(err, os.Chdir(dir)))
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, err = w.Write(disk)
+	check(errors.Join(err, w.Close()))
+	check(errors.Join(os.WriteFile("debian.raw", disk, 0o600), os.WriteFile("debian.raw.gz", packed.Bytes(), 0o600)))
+
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	check(dev.Run(ctx, dev.Options{Regions: "west,east", Zones: 1, Data: "cluster", Log: io.Discard, LogLevel: "error"}, func(c dev.Cluster) error {
+		os.Clearenv()
+		for name, value := range map[string]string{"HOME": dir, "LOGGIA_ADDRESS": c.URLs[0], "LOGGIA_TOKEN": c.Token, "LOGGIA_CACERT": c.CAFile} {
+			check(os.Setenv(name, value))
+		}
+		m.Run()
+		stop()
+		return nil
+	}))
+}
+
+func connect(t *testing.T, o sdk.Options) *sdk.Client {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel() // the client outlives it
+	c, err := sdk.Connect(ctx, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
+func TestOptionsTakeEffect(t *testing.T) {
+	var log strings.Builder
+	ctx, c, dir := t.Context(), connect(t, sdk.Options{Log: &log}), t.TempDir()
+	data := filepath.Join(dir, "data")
+	check(os.WriteFile(data, disk[16:4096+16], 0o600))
+	v, err := c.Publish(ctx, "debian.raw", "options/os/1.0.0", sdk.PublishOptions{
+		Regions: []string{"west", "east"}, DataDisks: map[int]string{3: data}, Checksum: fmt.Sprintf("%x", sha256.Sum256(disk)),
+		Tags: map[string]string{"team": "os"}, ExcludeFromLatest: true,
+	})
+	if err != nil || len(v.TargetRegions) != 2 || v.Tags["team"] != "os" || !v.ExcludeFromLatest {
+		t.Fatalf("%+v, %v", v, err)
+	}
+	check(c.Wait(ctx, "options/os/1.0.0", "East"))
+	status, err := c.API().VersionStatus(ctx, "options", "os", "1.0.0")
+	if err != nil || status.Regions[1].State != "Completed" {
+		t.Errorf("after the wait: %+v, %v", status.Regions, err)
+	}
+	for name, test := range map[string]struct {
+		o     sdk.PullOptions
+		start []byte
+	}{
+		"os.img":   {sdk.PullOptions{Seed: "debian.raw"}, disk},
+		"os.qcow2": {sdk.PullOptions{}, []byte("QFI")},
+		"os":       {sdk.PullOptions{Format: "vmdk"}, []byte("KDMV")},
+		"data.raw": {sdk.PullOptions{Disk: "3"}, disk[:4096]},
+	} {
+		_, err := c.Pull(ctx, "options/os/1.0.0", filepath.Join(dir, name), test.o)
+		if got, _ := os.ReadFile(filepath.Join(dir, name)); err != nil || !bytes.HasPrefix(got, test.start) {
+			t.Errorf("%s has other content: %v", name, err)
+		}
+	}
+	for _, text := range []string{"is durable in west", "1.0 MiB reused", "4.0 KiB of data verified"} {
+		if !strings.Contains(log.String(), text) {
+			t.Errorf("the log lacks %q:\n%s", text, &log)
+		}
+	}
+}
+
+func TestErrorsHaveKinds(t *testing.T) {
+	ctx, c := t.Context(), connect(t, sdk.Options{})
+	publish := func(name string, o sdk.PublishOptions) error {
+		_, err := c.Publish(ctx, "debian.raw", name, o)
+		return err
+	}
+	pull := func(c *sdk.Client, file string, o sdk.PullOptions) error {
+		_, err := c.Pull(ctx, "errors/os/1.0.0", file, o)
+		return err
+	}
+	check(publish("errors/os/1.0.0", sdk.PublishOptions{}))
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	check(err)
+	public, err := x509.MarshalPKIXPublicKey(key.Public())
+	check(errors.Join(err, os.WriteFile("key.pub", pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), 0o600)))
+	_, plainHTTP := sdk.Connect(ctx, sdk.Options{Addresses: []string{"ftp://127.0.0.1"}})
+
+	for name, test := range map[string]struct{ got, want error }{
+		"address":        {plainHTTP, sdk.ErrUsage},
+		"token":          {pull(connect(t, sdk.Options{Token: "wrong"}), "out", sdk.PullOptions{}), gallery.ErrUnauthenticated},
+		"repetition":     {publish("errors/os/1.0.0", sdk.PublishOptions{}), nil},
+		"name":           {publish("errors/os", sdk.PublishOptions{}), sdk.ErrUsage},
+		"alias":          {publish("errors/os/latest", sdk.PublishOptions{}), gallery.ErrInvalid},
+		"region":         {publish("errors/os/2.0.0", sdk.PublishOptions{Regions: []string{"mars"}}), gallery.ErrInvalid},
+		"checksum":       {publish("errors/os/2.0.0", sdk.PublishOptions{Checksum: strings.Repeat("0", 64)}), image.ErrChecksum},
+		"encryption set": {publish("errors/os/2.0.0", sdk.PublishOptions{EncryptionSet: "none"}), gallery.ErrNotFound},
+		"no target":      {c.Wait(ctx, "errors/os/1.0.0", "east"), sdk.ErrUsage},
+		"no version":     {c.Wait(ctx, "errors/os/2.0.0"), gallery.ErrNotFound},
+		"no file":        {pull(c, "", sdk.PullOptions{}), sdk.ErrUsage},
+		"format":         {pull(c, "out", sdk.PullOptions{Format: "zip"}), sdk.ErrUsage},
+		"unsigned":       {pull(c, "out", sdk.PullOptions{VerifyKeys: []string{"key.pub"}}), gallery.ErrVerification},
+	} {
+		if !errors.Is(test.got, test.want) {
+			t.Errorf("%s: got %v, want %v", name, test.got, test.want)
+		}
+	}
+}
+
+func TestManualShowsTheExample(t *testing.T) {
+	source, err := os.ReadFile(filepath.Join(sourceDir, "example_test.go"))
+	check(err)
+	page, err := os.ReadFile(filepath.Join(sourceDir, "../../../docs/reference/http-api.md"))
+	check(err)
+	_, body, _ := strings.Cut(string(source), "func Example() {")
+	body, _, _ = strings.Cut(strings.ReplaceAll(body, "\n\t", "\n"), "// Output")
+	if !strings.Contains(string(page), "```go"+body+"```") {
+		t.Errorf("the manual lacks:%s", body)
+	}
+}
