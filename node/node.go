@@ -128,6 +128,9 @@ type World struct {
 
 // StartIn is Start in another environment, such as a simulated one.
 func StartIn(ctx context.Context, w World, o config.Options, version string, log *slog.Logger) (*Node, error) {
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
+	}
 	if w.Now == nil {
 		w.Now = time.Now
 	}
@@ -196,6 +199,9 @@ func (n *Node) start(ctx context.Context) error {
 
 // local describes a node with these options, for bootstrap, join and restore.
 func local(o config.Options, version string, log *slog.Logger) member.Local {
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
+	}
 	return member.Local{
 		Dir:     member.Dir(o.Data),
 		Hosts:   hosts(o),

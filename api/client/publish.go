@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/google/uuid"
+
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -27,8 +29,18 @@ const publishTimeout = 10 * time.Minute
 //
 // A later call with the same id, from any process, sends only what is not durable yet. If a node fails, PublishDisk
 // resumes on the next one. It gives up after 10 minutes without progress.
+//
+// tell receives a message for each interruption, and may be nil. If ask is nil, the upload gets a new id and no target.
 func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error),
 	src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
+	if tell == nil {
+		tell = func(string) {}
+	}
+	if ask == nil {
+		ask = func(context.Context, bool) (v1.UploadRequest, error) {
+			return v1.UploadRequest{ID: uuid.NewString(), Size: src.Size()}, nil
+		}
+	}
 	p := &publishing{c: c, ask: ask, progress: backoff.ProgressTimeout{Limit: publishTimeout}}
 	if o.Link == nil {
 		o.Link = o.NewLink()

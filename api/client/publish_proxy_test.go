@@ -95,3 +95,23 @@ func TestPullNarrowsAfterARefusal(t *testing.T) {
 		t.Errorf("requests marked %q, and a window of %d: %v", extra, link.Requests(4), err)
 	}
 }
+
+func TestPublishResumesWithoutOptionsOrCallbacks(t *testing.T) {
+	var batches atomic.Int64
+	c := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch path.Base(r.URL.Path) {
+		case "batches":
+			if batches.Add(1) == 1 {
+				panic(http.ErrAbortHandler)
+			}
+			w.WriteHeader(http.StatusNoContent)
+		case "known", "spans":
+			wire.NewWriter(w).End()
+		default:
+			io.WriteString(w, `{"state": "Open"}`)
+		}
+	}))
+	if _, _, err := c.PublishDisk(t.Context(), nil, plain(strings.Repeat("disk", 128)), publish.Options{}, nil); err != nil || batches.Load() != 2 {
+		t.Errorf("%d batches: %v", batches.Load(), err)
+	}
+}

@@ -92,6 +92,9 @@ func (c *Client) SwitchCollection(ctx context.Context, off bool) error {
 // Check scrubs a region's stores and calls fn for each line of the response. If the response breaks off, the scrub ends
 // too.
 func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn func(v1.CheckEvent) error) error {
+	if fn == nil {
+		fn = func(v1.CheckEvent) error { return nil }
+	}
 	b, err := json.Marshal(r)
 	if err != nil {
 		return err

@@ -32,6 +32,9 @@ const (
 // polls the status and derives the same events. It ends when ctx ends, fn fails, the request is refused, or no node has
 // responded for a minute. After an interruption, fn may get the same status again.
 func (c *Client) Watch(ctx context.Context, version string, fn func(v1.Event) error) error {
+	if fn == nil {
+		fn = func(v1.Event) error { return nil }
+	}
 	w := &watcher{c: c, version: version, fn: fn, heard: time.Now(), shown: map[string]bool{}}
 	for {
 		err := w.stream(ctx)
@@ -190,6 +193,9 @@ const maxEvent = 4 << 20
 // Events calls fn for each event until ctx ends, fn fails, or the stream breaks. It always returns an error, which is
 // io.ErrUnexpectedEOF if the node has ended the stream. An empty version selects all versions.
 func (c *Client) Events(ctx context.Context, version string, fn func(v1.Event) error) error {
+	if fn == nil {
+		fn = func(v1.Event) error { return nil }
+	}
 	q := url.Values{}
 	if version != "" {
 		q.Set("version", version)

@@ -37,7 +37,7 @@ type Options struct {
 	Key       []byte // 16, 24 or 32 bytes
 	Meta      Meta
 	Output    io.Writer   // memberlist's log
-	OnFatal   func(error) // called if another process has this node's ID; must terminate the process
+	OnFatal   func(error) // called if another process has this node's ID; must terminate the process; nil panics
 	Transport Transport   // nil: UDP and TCP
 
 	// NameByAddress adds the address to the member name. Otherwise a node that was killed and moved appears dead
@@ -88,6 +88,12 @@ type namedMember struct {
 
 // Start starts gossiping.
 func Start(o Options) (*Gossip, error) {
+	if o.Output == nil {
+		o.Output = io.Discard
+	}
+	if o.OnFatal == nil {
+		o.OnFatal = func(err error) { panic(err) }
+	}
 	meta, err := json.Marshal(o.Meta)
 	if err != nil {
 		return nil, err

@@ -35,12 +35,12 @@ func TestOperatorTokenFromADataDirectory(t *testing.T) {
 	local.fails(t, 8, []string{"does not respond", "--address"}, "operator", "issue-token", "--data", data("a"))
 	local.fails(t, 2, []string{"node.json"}, "operator", "issue-token", "--data", t.TempDir())
 	local.fails(t, 2, []string{"name"}, "operator", "issue-token", "--data", data("b"), "--name", strings.Repeat("n", 999))
-	u, _ := issue("a", "--address", s.address("b"))
+	u, token := issue("a", "--address", s.address("b"))
 	wantTexts(t, u.run(t, "activity", "-o", "json").out, "operator token issued from the data directory of")
 	if r := u.run(t, "token", "delete", "from-b"); r.code != 0 || r.err != "" {
 		t.Errorf("deleting a spare token: %+v", r)
 	}
-	if r := s.sendRequest(t, "POST", s.address("b")+"/peer/v1/operator-token", u.vars["LOGGIA_TOKEN"], []byte("{}")); !strings.Contains(strings.ToLower(r.body), "notfound") {
+	if r := s.sendRequest(t, "POST", s.address("b")+"/peer/v1/operator-token", token.Secret, []byte("{}")); !strings.Contains(strings.ToLower(r.body), "notfound") {
 		t.Errorf("the route is open to a client: %+v", r)
 	}
 

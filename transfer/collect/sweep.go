@@ -42,6 +42,9 @@ var ErrKept = errors.New("the store refuses to delete objects")
 // It returns ErrList and deletes nothing if the list names a live segment or a pack in one. After ErrNoList or ErrKept,
 // the caller should end the collection instead of retrying.
 func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
+	if o.Repository == nil {
+		return 0, errors.New("a sweep needs a repository")
+	}
 	list, err := o.list(ctx)
 	if err != nil {
 		return 0, err

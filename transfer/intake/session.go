@@ -62,11 +62,14 @@ type Config struct {
 }
 
 func (c Config) withDefaults() (Config, error) {
-	if c.Repository == nil || c.View == nil || c.Pool == nil || c.Decoder == nil || c.Epoch == 0 {
-		return c, fmt.Errorf("intake needs a repository, a view, a pool, a decoder and an epoch")
+	if c.Repository == nil || c.View == nil || c.Epoch == 0 {
+		return c, fmt.Errorf("intake needs a repository, a view and an epoch")
 	}
 	if c.Params == (chunk.Params{}) {
 		c.Params = chunk.DefaultParams()
+	}
+	if c.Pool == nil {
+		c.Pool = buffer.New(buffer.DefaultBudget)
 	}
 	if c.Scratch == nil {
 		c.Scratch = buffer.New(DefaultScratch)

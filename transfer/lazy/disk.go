@@ -3,11 +3,13 @@
 package lazy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"sort"
 	"sync"
@@ -17,6 +19,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"loggia/internal/chunkcache"
+	"loggia/internal/userdir"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
 	"loggia/transfer/manifest"
@@ -26,10 +29,12 @@ import (
 // Options configures a Disk. All fields are required.
 type Options struct {
 	Root      chunk.ID
-	CacheDir  string
-	CacheSize int64
+	CacheDir  string // default: that of loggia nbd
+	CacheSize int64  // bytes; default 10 GiB
 	Log       *slog.Logger
 }
+
+const defaultCacheSize = 10 << 30
 
 // extent is a chunk at a guest offset.
 type extent struct {
@@ -76,6 +81,18 @@ type Disk struct {
 
 // Open downloads and verifies the manifest. It takes 48 bytes of memory per chunk.
 func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	o.CacheSize = cmp.Or(o.CacheSize, defaultCacheSize)
+	if o.CacheDir == "" {
+		dir, err := userdir.Cache()
+		if err != nil {
+			return nil, fmt.Errorf("open the cache: %w", err)
+		}
+		o.CacheDir = filepath.Join(dir, "nbd")
+	}
+
 	d := &Disk{
 		source:          source,
 		log:             o.Log,

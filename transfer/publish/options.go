@@ -47,7 +47,7 @@ type Source interface {
 // Options configures a publish. A zero field selects its default.
 type Options struct {
 	Params   chunk.Params // chunker parameters; default chunk.DefaultParams
-	Pool     *buffer.Pool // provides all buffers; required unless Budget is set
+	Pool     *buffer.Pool // provides all buffers; by default, they come from Budget or the machine
 	Workers  int          // concurrent spans; default one per CPU within 75% of Pool, at least 2
 	InFlight int          // batches in flight; by default as many as raise the throughput
 	Batch    int          // bytes per batch, at most MaxBatch; default 4 MiB, and less on a slow link
@@ -129,8 +129,6 @@ func (o Options) withDefaults() (Options, error) {
 	}
 
 	switch {
-	case o.Pool == nil && o.Budget == nil:
-		return o, fmt.Errorf("publish without a buffer pool")
 	case o.Workers < 1 || o.InFlight < 1:
 		return o, fmt.Errorf("publish with %d workers and %d batches in flight", o.Workers, o.InFlight)
 	case o.Frame > frame.MaxPlain:

@@ -77,8 +77,8 @@ func (r *Repository) observe(key string, offset int64, err error) error {
 
 // Validate returns an error if a required option is missing.
 func (o Options) Validate() error {
-	if o.Store == nil || o.Keys == (Keys{}) || o.Cache == "" || o.Pool == nil || o.Decoder == nil {
-		return errors.New("repository needs a store, keys, a cache directory, a pool and a decoder")
+	if o.Store == nil || o.Keys == (Keys{}) || o.Cache == "" {
+		return errors.New("repository needs a store, keys and a cache directory")
 	}
 	return nil
 }
@@ -101,6 +101,9 @@ type local struct {
 
 // New returns a Repository. It creates the cache directory and does not access the store.
 func New(o Options) (*Repository, error) {
+	if o.Pool == nil {
+		o.Pool = buffer.New(buffer.DefaultBudget)
+	}
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}

@@ -124,7 +124,7 @@ type Stats struct {
 // NewWriter starts a Writer, which the caller must close. Canceling ctx aborts its uploads.
 func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
 	if o.Pool == nil {
-		return nil, errors.New("repository writer needs a pool")
+		o.Pool = buffer.New(buffer.DefaultBudget)
 	}
 
 	var link *inflight.Link

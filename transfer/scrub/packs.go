@@ -85,14 +85,14 @@ func (c *scrubber) packs(ctx context.Context) error {
 	if err := c.pass(ctx, func(id digest.Digest) bool { return !c.Part.contains(id) }); err != nil {
 		return err
 	}
-	if err := c.Part.Reached(c.Part.From); err != nil {
+	if err := c.Part.reached(c.Part.From); err != nil {
 		return err
 	}
 	for _, to := range c.Part.steps(c.progress.PacksTotal) {
 		if err := c.pass(ctx, func(id digest.Digest) bool { return Position(id) < to }); err != nil {
 			return err
 		}
-		if err := c.Part.Reached(to); err != nil {
+		if err := c.Part.reached(to); err != nil {
 			return err
 		}
 	}

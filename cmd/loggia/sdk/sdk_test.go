@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"loggia/cmd/loggia/sdk"
 	"loggia/cmd/loggia/workflow/dev"
@@ -44,7 +45,9 @@ func TestMain(m *testing.M) {
 
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	check(dev.Run(ctx, dev.Options{Regions: "west,east", Zones: 1, Data: "cluster", Log: io.Discard, LogLevel: "error"}, func(c dev.Cluster) error {
+	o := dev.Options{Regions: "west,east", Zones: 1, Data: "cluster", Log: io.Discard, LogLevel: "error",
+		GCPeriod: time.Hour, GCGrace: time.Hour, ScrubPeriod: time.Hour, ScrubInterval: time.Hour}
+	check(dev.Run(ctx, o, func(c dev.Cluster) error {
 		os.Clearenv()
 		for name, value := range map[string]string{"HOME": dir, "LOGGIA_ADDRESS": c.URLs[0], "LOGGIA_TOKEN": c.Token, "LOGGIA_CACERT": c.CAFile} {
 			check(os.Setenv(name, value))
