@@ -117,7 +117,7 @@ var (
 	})
 	DiskCache = register(Kind{
 		Code:     "disk-cache",
-		Check:    "disk",
+		Check:    "disk cache",
 		Severity: warning,
 		Meaning:  "A node's disk cache does not work",
 		Runbook:  monitoring + "a-disk-cache-does-not-work",
