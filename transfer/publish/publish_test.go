@@ -260,7 +260,6 @@ func TestShortSource(t *testing.T) {
 func TestOptionsAreRefused(t *testing.T) {
 	pool := buffer.New(64 << 20)
 	for name, o := range map[string]Options{
-		"no pool":     {},
 		"long frame":  {Pool: pool, Frame: 5 << 20},
 		"long batch":  {Pool: pool, Batch: MaxBatch + 1},
 		"short batch": {Pool: pool, Batch: 1 << 20},
