@@ -21,7 +21,7 @@ const voters = 3
 type bench struct {
 	loggia, baseline, out, work string
 	mib                         int
-	timeout                     time.Duration
+	timeout, idle               time.Duration
 
 	results, release []result // by size
 	verdicts         measure.Verdicts
@@ -41,6 +41,7 @@ func main() {
 	flag.StringVar(&b.work, "work", "/dev/shm", "directory for the servers' data; 100 servers overload one disk with syncs")
 	flag.IntVar(&b.mib, "mib", 32, "size of the image, which does not compress")
 	flag.DurationVar(&b.timeout, "timeout", 10*time.Minute, "limit for each cluster, including its start")
+	flag.DurationVar(&b.idle, "idle", 30*time.Second, "length of the idle phase")
 	sizes := flag.String("regions", "10,40,100", "cluster sizes; the last is compared with the first")
 	clusterlab.Main("regions", func(ctx context.Context) error {
 		flag.Parse()
@@ -90,17 +91,18 @@ func (b *bench) judge() {
 		r := b.results[i]
 		b.verdicts.OnceOfRelease(fmt.Sprintf("%d regions: time", r.Regions), r.Seconds, old.Seconds, measure.Seconds)
 		b.verdicts.OnceOfRelease(fmt.Sprintf("%d regions: CPU time", r.Regions), r.allCPU(), old.allCPU(), measure.Seconds)
+		b.verdicts.OnceOfRelease(fmt.Sprintf("%d regions: idle CPU time", r.Regions), r.IdleCPU, old.IdleCPU, measure.Seconds)
 	}
 }
 
 func (b *bench) report(builds []build) error {
 	table := measure.Table{Head: []string{"binary", "regions", "seconds", "CPU-s per region", "of the leader", "connections",
-		"most of a non-voter", "Raft entries", "elections", "origin's copies"}}
+		"most of a non-voter", "Raft entries", "elections", "origin's copies", "idle CPU-s"}}
 	for _, one := range builds {
 		for _, r := range *one.results {
 			table.Row(one.name, r.Regions, fmt.Sprintf("%.1f", r.Seconds), fmt.Sprintf("%.3f", r.CPUPerRegion),
 				fmt.Sprintf("%.2f", r.LeaderCPU), r.Connections, r.MostOfNonVoter, r.Entries, r.Elections,
-				fmt.Sprintf("%.2f", r.OriginCopies))
+				fmt.Sprintf("%.2f", r.OriginCopies), fmt.Sprintf("%.2f", r.IdleCPU))
 		}
 	}
 	found := map[string]any{"machine": measure.ThisMachine(), "mib": b.mib, "results": b.results, "release": b.release,

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/api/v1"
+	"loggia/internal/backoff"
 	"loggia/testing/bench/measure"
 	"loggia/testing/harness/clusterlab"
 	"loggia/testing/harness/disks"
@@ -30,6 +31,8 @@ type result struct {
 	Entries        uint64  `json:"raftEntries"`
 	Elections      int     `json:"elections"`    // attempts, including those that failed their pre-vote
 	OriginCopies   float64 `json:"originCopies"` // what it read from its store or its cache
+
+	IdleCPU float64 `json:"idleCpuSeconds"` // of all servers, in the idle phase before that time
 }
 
 func (r result) allCPU() float64 { return r.CPUPerRegion * float64(r.Regions) }
@@ -71,7 +74,32 @@ func (b *bench) measure(ctx context.Context, binary string, size int) (r result,
 	if _, err := c.Run(ctx, io.Discard, c.regions[1], "publish", file, version, "--wait", "local"); err != nil {
 		return r, err
 	}
-	return c.replicate(ctx, imageSize)
+	idle, err := c.idleCPU(ctx, b.idle)
+	if err != nil {
+		return r, err
+	}
+	r, err = c.replicate(ctx, imageSize)
+	r.IdleCPU = idle.Seconds()
+	return r, err
+}
+
+// settleTime lets the catalogs, backups and gossip of the cluster's start end.
+const settleTime = 15 * time.Second
+
+// idleCPU returns the CPU time that all servers use in a period without requests.
+func (c cluster) idleCPU(ctx context.Context, period time.Duration) (time.Duration, error) {
+	var totals []time.Duration
+	for _, wait := range []time.Duration{settleTime, period} {
+		if err := backoff.Sleep(ctx, wait); err != nil {
+			return 0, err
+		}
+		n, err := c.counters(ctx)
+		if err != nil {
+			return 0, err
+		}
+		totals = append(totals, n.cpu)
+	}
+	return totals[1] - totals[0], nil
 }
 
 func (c cluster) replicate(ctx context.Context, imageSize int64) (result, error) {
