@@ -132,7 +132,8 @@ func TestStuckReadIsAMiss(t *testing.T) {
 	if err := errors.Join(os.Remove(file), syscall.Mkfifo(file, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if c.has(frameOf(1)) || c.has(frameOf(1)) || c.failures.Load() != 1 || !errors.Is(c.Err(), errSlow) {
+	first := c.has(frameOf(1))
+	if first || c.has(frameOf(1)) || c.failures.Load() != 1 || !errors.Is(c.Err(), errSlow) {
 		t.Errorf("%d reads timed out: %v", c.failures.Load(), c.Err())
 	}
 	if err := os.WriteFile(file, frameOf(1).Data, 0o600); err != nil {
