@@ -35,6 +35,8 @@ func TestScalingGuide(t *testing.T) {
 			t.Errorf("want %q %d times in the advice", want, times)
 		}
 	}
+	wantTexts(t, advice, "REGION REPLICAS STORES RECOMMENDED ADVICE")
+	c.atTerminalOf(t, 200, "advise g/i/latest --vms 81", "", 0, "RECOMMENDED AZURE LIMIT ADVICE")
 	c.fails(t, 2, []string{"--vms"}, "advise", "g/i/1.0.0")
 	c.fails(t, 2, []string{"--vms -1"}, "advise", "g/i/1.0.0", "--vms=-1")
 	c.fails(t, 2, []string{"--zones 4"}, "dev", "--zones", "4")

@@ -3,6 +3,7 @@ package statuscmd
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -101,12 +102,13 @@ scale set, and at least 3 for production. The command changes nothing.`,
 		if len(all) == 0 {
 			return clierr.Usagef("--region %q: not a target region of %s; it has %s", region, args[0], describe.TargetText(v.TargetRegions))
 		}
-		return env.UI.Print(all, adviceTable(all))
+		return env.UI.Print(all, adviceTable(all, env.UI.Redirected()))
 	})
 	return cmd
 }
 
-func adviceTable(all []regionAdvice) output.Table {
+// adviceTable leaves AZURE and LIMIT out of redirected output, where scripts expect the advice in the fifth column.
+func adviceTable(all []regionAdvice, redirected bool) output.Table {
 	t := output.Table{Head: []string{"REGION", "REPLICAS", "STORES", "RECOMMENDED", "AZURE", "LIMIT", "ADVICE"}}
 	for _, a := range all {
 		lines := a.Advice
@@ -117,6 +119,12 @@ func adviceTable(all []regionAdvice) output.Table {
 			printable.Dash(a.Limit), lines[0])
 		for _, line := range lines[1:] {
 			t.Add("", "", "", "", "", "", line)
+		}
+	}
+	if redirected {
+		t.Head = slices.Delete(t.Head, 4, 6)
+		for i, row := range t.Rows {
+			t.Rows[i] = slices.Delete(row, 4, 6)
 		}
 	}
 	return t
