@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,12 +15,26 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
+// The watcher of a copy may still run when a test ends, so spaceOf is replaced only once.
+var (
+	installFake sync.Once
+	fakeFree    atomic.Pointer[atomic.Int64]
+)
+
 // fakeFreeSpace replaces the free space of all directories.
 func fakeFreeSpace(t *testing.T, n int64) *atomic.Int64 {
 	free := new(atomic.Int64)
 	free.Store(n)
-	spaceOf = func(string) (hostfs.Space, error) { return hostfs.Space{Free: free.Load()}, nil }
-	t.Cleanup(func() { spaceOf = hostfs.SpaceOf })
+	installFake.Do(func() {
+		spaceOf = func(dir string) (hostfs.Space, error) {
+			if free := fakeFree.Load(); free != nil {
+				return hostfs.Space{Free: free.Load()}, nil
+			}
+			return hostfs.SpaceOf(dir)
+		}
+	})
+	fakeFree.Store(free)
+	t.Cleanup(func() { fakeFree.Store(nil) })
 	return free
 }
 
