@@ -329,8 +329,13 @@ bench: ## run a benchmark (NAME=peers, flags in ARGS; NAME=list lists them)
 bench-%:
 	@$(MAKE) --no-print-directory bench NAME=$*
 
-chart: ## draw the README's chart from the results of the benchmarks peers and links
-	$(GO) run ./testing/bench/chart -out docs/figures/performance.svg $(BENCH_OUT)/peers/peers-minio.json $(BENCH_OUT)/links/links.json
+.PHONY: measure figures chart
+measure: ## repeat the measurements of the performance page, which takes hours, and make figures (NAME='copies feeds': only these)
+	@$(GO) run ./testing/bench/figures -measure $(NAME)
+
+chart: figures
+figures: ## generate the performance figures and the README's chart from the stored results (alias: chart)
+	@$(GO) run ./testing/bench/figures
 
 profiles: ## CPU, heap and blocking profiles of each job of the peers benchmark
 	@$(MAKE) --no-print-directory bench NAME=peers ARGS='-profiles -tools loggia -jobs pull-v1,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'

@@ -56,7 +56,7 @@ throughput)
 peers)
   scripts/setup.sh demo peers
   "$GO" run ./scripts/s3install
-  "$GO" run ./testing/bench/peers -install
+  "$GO" run ./testing/bench/peers -install "$@"
   scripts/images.sh - v1 v2 v2b rand sparse
   compare "${paths[@]}" -store "${STORE:-minio}" "$@"
   ;;

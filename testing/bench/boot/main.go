@@ -115,7 +115,11 @@ func (b bench) compare(ctx context.Context, stored int64) error {
 			}
 			fmt.Printf("round %d: %-7s %5.1f s %6.1f MiB  %s\n", round+1, name, r.took.Seconds(), float64(r.received)/(1<<20), r.accelerator)
 			seconds[name], received[name] = append(seconds[name], r.took.Seconds()), append(received[name], float64(r.received))
+			measure.Record(name+": s", r.took.Seconds())
+			measure.Record(name+": MiB", float64(r.received)/(1<<20))
+			measure.Record(name+": % of stored", 100*float64(r.received)/float64(stored))
 			if r.waited > 0 {
+				measure.Record(name+": waiting, s", r.waited.Seconds())
 				fmt.Printf("         waited  %5.1f s for the socket and for cache misses\n", r.waited.Seconds())
 				waited[name] = append(waited[name], r.waited.Seconds())
 			}

@@ -84,7 +84,11 @@ func run(ctx context.Context) (err error) {
 func (r *report) add(one result) {
 	r.Results = append(r.Results, one)
 	fmt.Fprintf(os.Stderr, "%+v\n", one)
+	name := one.Server + ", " + one.Crowd
+	measure.Record(name+": s", one.Seconds)
+	measure.Record(name+": MiB", float64(one.PeakRSS)/(1<<20))
 	if one.Server == loggia {
+		measure.Record(name+": MB per CPU-s", float64(one.Bytes)/1e6/one.CPUSeconds)
 		r.Verdicts.AtMost(one.Crowd+": failed readers", float64(one.Failed), 0, "")
 	}
 }

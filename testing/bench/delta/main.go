@@ -119,6 +119,8 @@ func (b *bench) image(name string) string { return filepath.Join(b.images, name+
 // keep records a result and shows it at once.
 func (b *bench) keep(r result) {
 	b.Results = append(b.Results, r)
+	measure.RecordCost(r.Program+", "+r.Job, r.Cost, source, target)
+	measure.Record(r.Program+", "+r.Job+": MB moved", float64(r.Bytes)/1e6)
 	fmt.Printf("%s, %s: %s MB in %.1f s\n", r.Job, r.Program, measure.MB(r.Bytes), r.Cost.Wall.Seconds())
 }
 

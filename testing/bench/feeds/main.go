@@ -168,6 +168,10 @@ func compare(ctx context.Context, downloads []download, stored int64, verdicts *
 				return err
 			}
 			runs[d.name] = append(runs[d.name], t)
+			measure.Record(d.name+": s", t.total)
+			measure.Record(d.name+": CPU-s", t.serverCPU)
+			measure.Record(d.name+": MB", float64(t.bytes)/1e6)
+			measure.Record(d.name+": first byte, ms", 1000*t.firstByte)
 		}
 		slices.Reverse(order)
 	}

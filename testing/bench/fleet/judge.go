@@ -19,6 +19,9 @@ func (b *bench) judge() {
 	if r := b.Simulated; r != nil {
 		b.judgeLimits(r)
 		b.judgeGoals(r)
+		for _, p := range b.phasesOf(r) {
+			measure.Record(p.name+": s", p.Wall.Seconds())
+		}
 		b.judgeRatios(r, cmp.Or(b.Release.Simulated, &simulatedResult{}))
 	}
 	if r := b.Real; r != nil {
@@ -36,7 +39,7 @@ func (b *bench) judgeLimits(r *simulatedResult) {
 	none("idle", "Raft entries", r.Idle.Entries)
 	none("move", "failed requests", r.Move.Failures)
 	none("rollout", "failed requests", r.Rollout.Failures)
-	none("restart", fmt.Sprintf("hosts shown offline or failed within %.0f s", r.Restart.Wall.Seconds()), int64(r.Restarted.Offline))
+	none("restart", "hosts shown offline or failed", int64(r.Restarted.Offline))
 
 	var elections, problems int
 	for _, p := range b.phasesOf(r) {

@@ -168,6 +168,7 @@ func (r round) time(ctx context.Context, probe measure.Probe, program, job strin
 	}
 	fmt.Fprintf(os.Stderr, "%s link, %s, %s: %.1f s\n", r.link.name, program, job, cost.Wall.Seconds())
 	r.results = append(r.results, result{Link: r.link.name, Job: job, Program: program, Cost: cost})
+	measure.RecordCost(r.link.name+", "+program+", "+job, cost, "west", "east", "south")
 	return nil
 }
 

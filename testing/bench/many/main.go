@@ -96,8 +96,10 @@ func compare(ctx context.Context, o options, baseline string) error {
 		verdicts.Goal(job.name, float64(large[i].cpu)/float64(small[i].cpu), cpuGrowthGoal, "x")
 	}
 	last := len(jobs) - 1
+	perVersion := float64(large[last].peak-small[last].peak) / 1024 / float64(o.versions-tenth.versions)
+	measure.Record("KiB per version", perVersion)
 	fmt.Printf("peak memory after the restart: %d and %d MiB, or %.1f KiB more per version\n", small[last].peak>>20, large[last].peak>>20,
-		float64(large[last].peak-small[last].peak)/1024/float64(o.versions-tenth.versions))
+		perVersion)
 	verdicts.AtMost("peak memory of a node", peakMiB(large), maxPeakMiB, "MiB")
 	verdicts.AtMost("peak memory of rescue list", float64(large[last].rescuePeak>>20), maxPeakMiB, "MiB")
 	if baseline != "" {

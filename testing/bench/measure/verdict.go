@@ -43,8 +43,7 @@ func (v *Verdicts) AtLeast(name string, got, goal float64, unit string) {
 // Goal records a measurement that depends on the machine. Its maximum is reported as met or missed, and never fails
 // the run.
 func (v *Verdicts) Goal(name string, got, goal float64, unit string) {
-	v.AtMost(name, got, goal, unit)
-	v.last().Advisory = true
+	v.add(Verdict{Name: name, Got: got, Goal: goal, Unit: unit, Most: true, Met: got <= goal, Advisory: true})
 }
 
 // Skip records that something was not judged.
@@ -61,6 +60,7 @@ func (v *Verdicts) add(one Verdict) {
 		one.Got, one.Met = -1, false
 	}
 	v.All = append(v.All, one)
+	record(Sample{Name: one.Name, Value: one.Got, Verdict: &one})
 }
 
 func (v Verdict) String() string {

@@ -13,14 +13,19 @@ import (
 	"loggia/testing/harness/gotools"
 )
 
-// fromProxy lists the tools that are built from the Go module proxy. The others come from Debian or from PATH.
-var fromProxy = []string{
-	"github.com/minio/mc@v0.0.0-20250313080218-cf909e1063a9",
-	"github.com/rclone/rclone@v1.76.0",
-}
+// These tools are built from the Go module proxy. The others come from Debian or from PATH.
+const (
+	mcPackage     = "github.com/minio/mc@v0.0.0-20250313080218-cf909e1063a9"
+	rclonePackage = "github.com/rclone/rclone@v1.76.0"
+)
 
-func installAll(ctx context.Context) error {
-	for _, pkg := range fromProxy {
+// installTools builds what the value of -tools needs. mc creates the buckets for all tools.
+func installTools(ctx context.Context, names string) error {
+	packages := []string{mcPackage}
+	if names == "" || slices.Contains(strings.Split(names, ","), "rclone") {
+		packages = append(packages, rclonePackage)
+	}
+	for _, pkg := range packages {
 		if _, err := gotools.Install(ctx, pkg, os.Stdout); err != nil {
 			return err
 		}

@@ -51,9 +51,9 @@ var allJobs = []job{
 	{Name: "pull-sparse", step: pull, image: "sparse", number: "5.0.0", only: []string{loggia}, needs: []string{"publish-sparse"}},
 }
 
-// deltaTools transfer only the changes of an image. plainTools show the cost of incompressible data.
+// deltaTools transfer only the changes of an image, except for the pipe. plainTools show the cost of incompressible data.
 var (
-	deltaTools = []string{loggia, "restic", "kopia", "desync", "desync-256K"}
+	deltaTools = []string{loggia, "zstd-pipe", "restic", "kopia", "desync", "desync-256K"}
 	plainTools = []string{loggia, "mc", "rclone", "aws"}
 )
 

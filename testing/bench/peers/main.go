@@ -35,7 +35,7 @@ func main() {
 		}
 		flag.Parse()
 		if *install {
-			return installAll(ctx)
+			return installTools(ctx, *names)
 		}
 		return b.run(ctx, *jobs, *names)
 	})

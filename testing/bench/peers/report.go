@@ -34,6 +34,9 @@ func (b *bench) report() error {
 		fmt.Println("not compared with the reference figures: they apply to the real images on MinIO")
 	}
 	b.judge()
+	for _, r := range b.Results {
+		measure.RecordCost(r.Tool+", "+r.Job, r.Cost, "node-"+regionA, "node-"+regionB)
+	}
 	errs = append(errs, b.Print(os.Stdout), printElsewhere(os.Stdout, filepath.Dir(b.Out)))
 	fmt.Println("numbers:", b.file())
 	errs = append(errs, measure.WriteJSON(b.file(), b))
