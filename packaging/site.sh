@@ -35,6 +35,7 @@ cat >"$book/tables.css" <<'CSS'
 table { margin: 0; }
 table td, table thead th { padding: 3px 10px; }
 table td:not(:first-child) code, table td:last-child { overflow-wrap: anywhere; }
+table td:first-child code { display: inline-block; width: max-content; max-width: 34em; overflow-wrap: anywhere; }
 table td:last-child { min-width: 7em; }
 table td:has(code) { min-width: 9em; }
 CSS
