@@ -29,9 +29,13 @@ var chartRows = []struct{ label, tool, image, color string }{
 }
 
 // drawChart returns the README's chart as SVG. Its background is opaque, for dark pages.
-func drawChart(copies *results) (string, error) {
+func drawChart(all stored) (string, error) {
 	var seconds, megabytes []number
 	for _, row := range chartRows {
+		copies, err := all.ResultsOfCopy("publish-" + row.image)
+		if err != nil {
+			return "", err
+		}
 		publish, publishErr := copies.Of("%s, publish-%s: s", row.tool, row.image)
 		replicate, replicateErr := copies.Of("%s, replicate-%s: s", row.tool, row.image)
 		sent, sentErr := copies.Of("%s, replicate-%s: MB", row.tool, row.image)

@@ -40,7 +40,6 @@ func TestSamplesReachTheStoredResults(t *testing.T) {
 	must(t, err)
 	dir := t.TempDir()
 	file := filepath.Join(dir, resultsPath("test"))
-	must(t, os.MkdirAll(filepath.Dir(file), 0o700))
 	must(t, r.save(file))
 	r, err = load(os.DirFS(dir), "test")
 	must(t, err)
@@ -130,7 +129,7 @@ func TestNumbers(t *testing.T) {
 // evenResults has every job of the tables of copies and links, with the value 1.
 func evenResults() stored {
 	r := &results{Samples: map[string]series{}}
-	all := stored{"copies": r, "long-links": r, "short-links": r}
+	all := stored{"copies": r, "upgrade": r, "long-links": r, "short-links": r}
 	for _, job := range all.CopyJobs() {
 		for _, tool := range []string{"loggia", "zstd-pipe", "mc"} {
 			r.Samples[tool+", "+job.Name+": s"] = series{1, 1, 1}
@@ -160,10 +159,11 @@ func TestAnyJobCanBeTheWorst(t *testing.T) {
 }
 
 func TestBarsAreProportional(t *testing.T) {
-	copies := evenResults()["copies"]
+	all := evenResults()
+	copies := all["copies"]
 	copies.Samples["mc, publish-v1: s"] = series{3, 3, 90}
 	copies.Samples["loggia, replicate-v2b: MB"] = series{0.1, 0.1, 0.1}
-	text, err := drawChart(copies)
+	text, err := drawChart(all)
 	must(t, err)
 	var svg struct {
 		Labels []string `xml:"g>text"`
@@ -179,7 +179,7 @@ func TestBarsAreProportional(t *testing.T) {
 		t.Errorf("the labels are %q", svg.Labels)
 	}
 	delete(copies.Samples, "zstd-pipe, publish-v1: s")
-	if _, err := drawChart(copies); err == nil {
+	if _, err := drawChart(all); err == nil {
 		t.Error("a chart was drawn without the pipe")
 	}
 }

@@ -50,11 +50,7 @@ func generate(repository fs.FS) (map[string]string, error) {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
-	copies, err := all.Results("copies")
-	if err != nil {
-		return nil, err
-	}
-	files[chartPath], err = drawChart(copies)
+	files[chartPath], err = drawChart(all)
 	return files, err
 }
 

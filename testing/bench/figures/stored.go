@@ -83,6 +83,16 @@ type copyJob struct {
 	Plain       bool // the plain copy runs it too
 }
 
+// ResultsOfCopy returns the results that hold a job of the benchmark peers.
+func (s stored) ResultsOfCopy(job string) (*results, error) { return s.Results(measurementOfCopy(job)) }
+
+func measurementOfCopy(job string) string {
+	if strings.HasSuffix(job, "-v2b") {
+		return "upgrade"
+	}
+	return "copies"
+}
+
 func (stored) CopyJobs() []copyJob {
 	return []copyJob{
 		{"publish-v1", "Publish", true},
@@ -112,7 +122,7 @@ func (s stored) Worst() (comparison, error) {
 			tools = tools[:1]
 		}
 		for _, tool := range tools {
-			times, err := s.timeRatio("copies", "loggia, "+job.Name, tool.name+", "+job.Name)
+			times, err := s.timeRatio(measurementOfCopy(job.Name), "loggia, "+job.Name, tool.name+", "+job.Name)
 			if err != nil {
 				return comparison{}, err
 			}
