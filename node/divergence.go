@@ -15,6 +15,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/health"
 )
 
@@ -102,13 +103,26 @@ func (n *Node) checkStateHash(ctx context.Context, index uint64, own digest.Dige
 	case hashConfirmed:
 		return true
 	case hashOutvoted:
-		if n.history.VoterHasLeft(ctx) || ctx.Err() != nil {
+		if !n.outvotedWithinHistory(ctx, own, poll) || ctx.Err() != nil {
 			return false
 		}
 		n.raft.raft.Fence(fmt.Errorf("this node's state differs from the other voters' at index %d (%v). Keep a copy of this data "+
 			"directory, remove the node with `loggia members remove`, and join it again with an empty one", index, poll))
 	}
 	return false
+}
+
+// outvotedWithinHistory reports whether the hash is still outvoted by the voters that share this node's history. A reverted
+// voter can report its hash and then stop before it is asked for its history, so a silent voter does not count.
+func (n *Node) outvotedWithinHistory(ctx context.Context, own digest.Digest, poll hashPoll) bool {
+	left, silent := n.history.AskVoters(ctx)
+	if c := n.machine.View().Cluster(); c != nil && c.Version >= feature.HistoryMarks { // older voters are always silent
+		poll.hashes = maps.Clone(poll.hashes)
+		for _, id := range silent {
+			delete(poll.hashes, id)
+		}
+	}
+	return !left && poll.verdict(own) == hashOutvoted
 }
 
 func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) (hashPoll, error) {

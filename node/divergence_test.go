@@ -82,6 +82,30 @@ func TestOnlyTheDivergedNodeStops(t *testing.T) {
 	}
 }
 
+// The voters may be reverted ones that have stopped between the two requests, and this node may have the only right state.
+func TestVotersOfUnknownHistoryOutvoteNobody(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t)
+		odd := c.nodes[1]
+		view := odd.machine.View()
+		_, err := odd.pollHashes(t.Context(), view.Index(), view.Hash()) // opens the connections
+		c.must(err)
+		odd.history.Close() // no comparison of histories succeeds from here on
+		c.diverge(odd)
+		<-time.After(3 * hashCheckInterval)
+		synctest.Wait()
+
+		select {
+		case err := <-odd.Fatal():
+			t.Errorf("the node stopped: %v", err)
+		default:
+		}
+		if got := odd.dispute.Problems(); len(got) != 1 {
+			t.Errorf("the difference raised the problems %v", got)
+		}
+	})
+}
+
 func TestCopyOfADivergedLeaderOutvotesNobody(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)

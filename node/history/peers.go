@@ -246,28 +246,26 @@ func (g *Guard) raftRefusal(address string) error {
 	return g.stopped
 }
 
-// VoterHasLeft reports whether a voter has abandoned this node's history. The two then have different states, but it is
-// the voter that must stop.
-func (g *Guard) VoterHasLeft(ctx context.Context) bool {
-	contacts := map[string]*contact{}
+// AskVoters reports whether a voter has abandoned this node's history. The two then have different states, but it is
+// the voter that must stop. silent lists the voters that did not respond, which may just have stopped for that reason.
+func (g *Guard) AskVoters(ctx context.Context) (left bool, silent []gallery.NodeID) {
+	contacts := map[*gallery.Node]*contact{}
 	for _, n := range g.o.State.View().Nodes("") {
 		if n.ID != g.o.Self && g.isVoter(n.ID) {
-			contacts[n.Address] = g.contact(n.Address, time.Now())
+			contacts[n] = g.contact(n.Address, time.Now())
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*g.o.Timeout)
-	defer cancel()
-	for address, c := range contacts {
-		_ = g.wait(ctx, c.done) // the voter's previous response counts instead
+	for n, c := range contacts {
+		_ = g.wait(ctx, c.done) // each exchange has a timeout, after which the voter's previous response counts
+		if !g.succeeded(c) {
+			silent = append(silent, n.ID)
+		}
 		g.mu.Lock()
-		e := g.evidence[source{kind: fromPeer, name: address}]
-		left := e != nil && e.verdict == foreign
+		e := g.evidence[source{kind: fromPeer, name: n.Address}]
+		left = left || e != nil && e.verdict == foreign
 		g.mu.Unlock()
-		if left {
-			return true
-		}
 	}
-	return false
+	return left, silent
 }
 
 // relay passes the head of one of this node's stores on to all members, whose own stores may not show the lost changes.
