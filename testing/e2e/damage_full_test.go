@@ -322,7 +322,7 @@ func TestUpgradeSavesUnindexedData(t *testing.T) {
 		eventually(t, "the release to mark the packs", func() error {
 			all := read[v1.Collections](t, s.user, "operator", "gc", "status").Value
 			marked := slices.DeleteFunc(slices.Clone(all), func(c v1.Collection) bool {
-				return c.State != "Waiting" || c.GarbageBytes < 2*mib
+				return c.State != "Waiting" || c.GarbageBytes < 64<<10 // segments and trees are smaller, and packs vary in size
 			})
 			if len(marked) < givenUp {
 				return fmt.Errorf("%+v", all)
