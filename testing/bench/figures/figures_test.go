@@ -22,6 +22,19 @@ func must(t *testing.T, err error) {
 	}
 }
 
+func TestPagesShowTheStoredResults(t *testing.T) {
+	const root = "../../.."
+	files, err := generate(os.DirFS(root))
+	must(t, err)
+	for path, want := range files {
+		got, err := os.ReadFile(filepath.Join(root, path))
+		must(t, err)
+		if diff := cmp.Diff(want, string(got)); diff != "" {
+			t.Errorf("%s is outdated; run make figures (-want +got):\n%s", path, diff)
+		}
+	}
+}
+
 // recorded returns a command that replays what a benchmark records.
 func recorded(t *testing.T, benchmark func(*measure.Verdicts)) string {
 	file := filepath.Join(t.TempDir(), "samples")

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"fmt"
+	"encoding/json"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -98,38 +96,22 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// The published bytes must meet their limit. A published ratio must be bold if and only if it misses its goal.
-func TestPublishedFiguresMatchTheVerdicts(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/performance.md")
+func TestPublishedBytesMeetTheirLimits(t *testing.T) {
+	text, err := os.ReadFile("../figures/results/copies.json")
 	if err != nil {
+		t.Fatal(err)
+	}
+	var stored struct{ Samples map[string][]float64 }
+	if err := json.Unmarshal(text, &stored); err != nil {
 		t.Fatal(err)
 	}
 	for _, ref := range references {
 		if !slices.Contains(jobNames(), ref.job) {
 			t.Errorf("reference for unknown job %s", ref.job)
 		}
-		var wireMB float64
-		var speed, ofPipe string
-		_, row, _ := strings.Cut(string(page), "| `"+ref.job+"` |")
-		if _, err := fmt.Sscanf(row, " %f | %s | %s |", &wireMB, &speed, &ofPipe); err != nil {
-			t.Fatalf("the row of %s in docs/reference/performance.md: %v", ref.job, err)
+		wireMB := measure.SpreadOf(stored.Samples[loggia+", "+ref.job+": MB"])
+		if limit := ref.wireMB * imageTolerance; wireMB.N == 0 || wireMB.Median > limit {
+			t.Errorf("%s: published %.0f MB, with a limit of %.0f", ref.job, wireMB.Median, limit)
 		}
-		if limit := ref.wireMB * imageTolerance; wireMB > limit {
-			t.Errorf("%s: published %.0f MB, above the limit of %.0f", ref.job, wireMB, limit)
-		}
-		checkPublishedRatio(t, ref.job+" of the pipe", ofPipe, ref.ofPipe*timeTolerance)
-	}
-}
-
-func checkPublishedRatio(t *testing.T, name, cell string, goal float64) {
-	t.Helper()
-	ratio, err := strconv.ParseFloat(strings.Trim(cell, "*"), 64)
-	if err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-	bold := strings.HasPrefix(cell, "**")
-	missed := ratio > goal
-	if bold != missed {
-		t.Errorf("%s: published as %s with a goal of %.2f; only a missed goal is bold, and each must be", name, cell, goal)
 	}
 }
