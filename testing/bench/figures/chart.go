@@ -10,7 +10,7 @@ import (
 // The layout, in pixels.
 const (
 	margin     = 16
-	labelWidth = 210
+	labelWidth = 235
 	barsWidth  = 220
 	panelWidth = 300
 	headHeight = 66
