@@ -148,7 +148,15 @@ func TestSchedulerSendsSharedDataOnce(t *testing.T) {
 			first, second := c.begin(slices.Concat(shared, c.smallDisk()), "a"), c.begin(slices.Concat(shared, c.smallDisk()), "a")
 			c.backfillB(first)
 			c.awaitWait(5*time.Second, c.backfillB(second), "after another build that shares its data")
-			c.wantSent("the second build", c.finish(second), "b", 1, 13)
+			c.awaitReplica(time.Minute, second, "b", "Completed", "")
+			// Its own data may have come with the first build, in a frame that also holds shared chunks.
+			c.wantSent("the second build", second, "b", 0, 13)
+
+			cl := c.client("b")
+			defer cl.Close()
+			<-time.After(time.Second) // until b has applied the completion
+			c.kill(c.nodes[0])
+			c.await(time.Minute, "a pull without the source", func() error { return c.same(c.t.Context(), cl, second) })
 		})
 	}
 }
