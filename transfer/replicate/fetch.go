@@ -77,6 +77,9 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 			s.speed.recordFirstFrame(d.kind, r.sourceSet.now().Sub(began), int(stored))
 		}
 		measured.Add(int(stored))
+		if d.kind == pack.Data {
+			s.load.add(stored, began, r.sourceSet.now())
+		}
 		if all > limit {
 			return fmt.Errorf("%w: response exceeds %d bytes", ErrCorrupt, limit)
 		}

@@ -307,7 +307,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 		}
 		took := now.Sub(f.began)
 		if f.from == s {
-			if f.lags(took) {
+			if f.lags(took) && !s.load.full(s.inFlight, now) {
 				return p
 			}
 			continue
@@ -339,14 +339,13 @@ func (d *dispatcher) stranded(p *piece, now time.Time) bool {
 }
 
 // A request lags if it has run longer than each of minLag, lagTrips round trips, and overdueFactor times the usual time
-// for the received bytes plus one frame. Its connection has then probably lost packets or has a small window. A
-// bandwidth limit does not cause lag, because it slows all requests to a source equally.
+// for the received bytes plus one frame. Its connection has then probably lost packets or has a small window.
 const (
 	minLag   = 300 * time.Millisecond
 	lagTrips = 4
 )
 
-// lags reports whether a new connection to the same source would deliver the rest sooner.
+// lags reports whether a new connection to the same source would deliver the rest sooner, if the link has room.
 func (f *request) lags(took time.Duration) bool {
 	_, rtt := f.from.speed.get()
 	transferTime, known := f.from.speed.transferTime(f.bytes.Load()/f.connections + frame.DefaultTarget)

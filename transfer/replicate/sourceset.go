@@ -30,6 +30,7 @@ type sourceState struct {
 	key      string
 	peer     *peer // nil for a complete source
 	speed    *speed
+	load     linkLoad
 	linkCost atomic.Uint32 // as of the last refresh; 0: not configured
 
 	upstream atomic.Bool // this region is outside the core of a large swarm, and downloads from this source
