@@ -33,4 +33,6 @@ type Finding struct {
 	// Agrees marks a finding that is no change, because the store agrees with the cluster. It can make the finding of
 	// another store obsolete: a version has left that store but still existed, or a channel has moved back.
 	Agrees bool `json:"agrees,omitempty"`
+	// Dropped means that the store had dropped a missing version, and has its entry only from an abandoned restore.
+	Dropped bool `json:"dropped,omitempty"`
 }

@@ -103,6 +103,10 @@ func (e *evidence) examine(ctx context.Context, r reading) (*verdict, error) {
 		return nil, err
 	}
 	newJudge(r, out).decide(ctx, records)
+	if len(out.republished) > 0 { // the next pass deletes the entries that show it
+		republished := func(id catalog.Hash) bool { return slices.Contains(out.republished, id) }
+		e.recovery.Dropped = slices.DeleteFunc(slices.Clone(e.recovery.Dropped), republished)
+	}
 	return out, nil
 }
 

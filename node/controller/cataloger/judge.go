@@ -24,6 +24,8 @@ type verdict struct {
 	// The remaining fields are empty unless the cluster has been recovered.
 	recovery *catalog.Recovery // for the next head
 	findings []resource.Finding
+	// republished has the dropped versions that a later entry shows as published again with the same content.
+	republished []catalog.Hash
 	// keep contains the entries of earlier generations that stay in the store. The value is true if the entry is
 	// evidence of a lost change. Not even garbage collection may remove such an entry.
 	keep map[catalog.Key]bool
@@ -55,6 +57,7 @@ type judge struct {
 	dismissed bool
 
 	current    map[catalog.Subject]bool // the subjects that have an entry of the current generation
+	dropped    map[catalog.Hash]bool    // Recovery.Dropped, which gets back those that still matter
 	revoked    map[gallery.VersionRef]bool
 	newcomers  map[gallery.VersionRef]resource.Finding // later versions that the state lacks, or has with other content
 	confirmed  map[gallery.VersionRef]bool             // versions of the cluster that were published again later, with the same content
@@ -70,6 +73,7 @@ func newJudge(r reading, out *verdict) *judge {
 		verdict:    out,
 		cluster:    r.view.Cluster(),
 		current:    map[catalog.Subject]bool{},
+		dropped:    map[catalog.Hash]bool{},
 		revoked:    map[gallery.VersionRef]bool{},
 		newcomers:  map[gallery.VersionRef]resource.Finding{},
 		confirmed:  map[gallery.VersionRef]bool{},
@@ -83,6 +87,10 @@ func newJudge(r reading, out *verdict) *judge {
 			j.current[k.Subject] = true
 		}
 	}
+	for _, id := range out.recovery.Dropped {
+		j.dropped[id] = true
+	}
+	out.recovery.Dropped = nil
 	out.unknown = map[gallery.Domain][]catalog.Key{}
 	out.unknownNames = map[gallery.Domain][]string{}
 	out.laterReplicas = map[gallery.Domain]bool{}

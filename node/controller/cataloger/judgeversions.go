@@ -102,6 +102,10 @@ func (j *judge) judgeUnknownVersion(rec record, ref gallery.VersionRef, row *gal
 		f.Conflict = "the cluster had it, and has deleted it since; dismiss it, or get it back with loggia rescue import"
 	}
 	f.Missing = true
+	if j.dropped[rec.key.ID] {
+		f.Dropped = true
+		j.recovery.Dropped = append(j.recovery.Dropped, rec.key.ID)
+	}
 	j.newcomers[nameKey(ref)] = f
 	j.report(rec, f)
 	j.protectDisks(rec)
@@ -198,17 +202,15 @@ func (j *judge) needsWithdrawal(row *gallery.ImageVersion, lost *catalog.Revocat
 
 // judgeDropped reports the versions that the recovered state has in this store, although the later catalog lacked them.
 func (j *judge) judgeDropped() {
-	if len(j.recovery.Dropped) == 0 {
+	if len(j.dropped) == 0 {
 		return
 	}
-	dropped := map[catalog.Hash]bool{}
-	for _, id := range j.recovery.Dropped {
-		dropped[id] = true
-	}
-
-	j.recovery.Dropped = nil
 	for subject, w := range j.want.entries {
-		if w.version == nil || !dropped[subject.ID] || !j.needsWithdrawal(w.version, nil) || j.confirmed[nameKey(w.version.Ref)] {
+		if w.version == nil || !j.dropped[subject.ID] || !j.needsWithdrawal(w.version, nil) {
+			continue
+		}
+		if j.confirmed[nameKey(w.version.Ref)] {
+			j.republished = append(j.republished, subject.ID)
 			continue
 		}
 		j.recovery.Dropped = append(j.recovery.Dropped, subject.ID)
@@ -224,6 +226,7 @@ func (j *judge) judgeDropped() {
 		j.findings = append(j.findings, f)
 	}
 	slices.SortFunc(j.recovery.Dropped, func(a, b catalog.Hash) int { return bytes.Compare(a[:], b[:]) })
+	j.recovery.Dropped = slices.Compact(j.recovery.Dropped)
 }
 
 // readable reports whether each disk of a version has a complete replica without known damage.

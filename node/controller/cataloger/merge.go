@@ -141,6 +141,10 @@ func mergeOne(same []witness, reports []storeReport) (v1.LaterChange, bool) {
 			change = differing[i].LaterChange
 			change.Stores = stores
 		}
+		if dropped := droppedBeforeRestore(differing); dropped != nil && change.Conflict == "" {
+			change.Conflict = "store " + dropped.Path() + " had dropped it before an earlier restore, so it may have been deleted; " +
+				"dismiss it, or get it with loggia rescue pull --allow-deleted"
+		}
 		if dropped := droppedBy(differing, reports); dropped != nil && change.Conflict == "" {
 			change.Conflict = "store " + dropped.Path() + " has a newer catalog without it, so it may have been deleted; " +
 				"dismiss it, or get it with loggia rescue import"
@@ -203,6 +207,20 @@ func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []
 		change.Detail = "its entry is missing"
 		change.Conflict = "store " + reports[i].store.Path() + " was not read in full, and the version may only have moved there; " + advice
 	}
+}
+
+// droppedBeforeRestore returns a store that has the entry of a deleted version only from an abandoned restore, or nil. It
+// ignores a store that had only lost its replica, or that got the same content again.
+func droppedBeforeRestore(differing []witness) *gallery.Store {
+	for _, w := range differing {
+		explains := func(other witness) bool {
+			return !other.Dropped && (other.store.ID == w.store.ID || !slices.Contains(other.Holders, w.store.ID))
+		}
+		if w.Dropped && !slices.ContainsFunc(differing, explains) {
+			return w.store
+		}
+	}
+	return nil
 }
 
 // droppedBy looks for a sign that a version which the cluster lacks was deleted again. It returns a store that once

@@ -478,3 +478,55 @@ func TestVersionDeletedAfterASecondRestoreIsNotImportedAgain(t *testing.T) {
 		h.lists("version:2?")
 	})
 }
+
+// The first restore writes an entry for the deleted version, which the older backup lacks.
+func TestOlderSecondBackupRevivesNoVersion(t *testing.T) {
+	afterRestore(t, func(t *testing.T, h *recovered) {
+		h.publish(1)
+		older := h.backup()
+		h.publish(2, 3, 4)
+		newer := h.backup()
+		h.remove(2)
+		h.remove(4)
+		h.publishAs(4, 4)
+		h.restore(newer)
+		h.lists("deletion:2")
+
+		h.restore(older)
+		h.lists("version:2? version:3 version:4")
+		h.restart()
+		h.lists("version:2? version:3 version:4")
+		h.restore(newer)
+		h.lists("deletion:2")
+	})
+}
+
+func TestVersionThatOnlyLeftOneStoreIsTakenOver(t *testing.T) {
+	report := func(store int, dropped bool, holders ...gallery.StoreID) storeReport {
+		f := finding(v1.LaterVersion, "", "g/i/0.0.1", "it was published")
+		f.Dropped, f.Holders = dropped, holders
+		return storeReport{store: &gallery.Store{ID: ct.Store(store)}, Evidence: resource.Evidence{Findings: []resource.Finding{f}}}
+	}
+	both := []gallery.StoreID{ct.Store(1), ct.Store(2)}
+	if got := merge([]storeReport{report(1, true, both...), report(2, false, ct.Store(2))}); got[0].Conflict != "" {
+		t.Errorf("a version that has moved: %+v", got)
+	}
+	if got := merge([]storeReport{report(1, true, both...), report(2, false, both...)}); got[0].Conflict == "" {
+		t.Errorf("a version whose deletion one store has missed: %+v", got)
+	}
+}
+
+func TestChannelWithoutVersionInOneRegionIsTakenOver(t *testing.T) {
+	afterRestore(t, func(t *testing.T, h *recovered) {
+		h.publish(1)
+		backup := h.backup()
+		h.set("stable", 1)
+		h.Do(&command.ChannelRollback{Image: ct.Image, Name: "stable", Regions: []gallery.RegionName{"a"}})
+		h.restore(backup)
+		if h.View().Cluster().Version < feature.FullTakeover {
+			h.lists("channel:stable>1?")
+			return
+		}
+		h.lists("channel:stable>1")
+	})
+}

@@ -49,6 +49,7 @@ type Recovery struct {
 	Kept      Hash `json:"kept"`
 	KeptCount int  `json:"keptCount,omitempty"`
 	// Dropped has the ids of the versions that the recovered state has in this store, and that the earlier catalog lacked.
+	// An id stays after the restore of an older backup, as long as the store keeps the entry from the abandoned restore.
 	Dropped []Hash `json:"dropped,omitempty"`
 	// Incomplete means that the earlier catalog may lack those entries for another reason than a deletion: it did not
 	// match its head, or its writer never knew the versions.
