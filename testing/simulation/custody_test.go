@@ -163,6 +163,9 @@ func TestMovedVersionSurvivesARestore(t *testing.T) {
 				s.drainFully("a", "b")
 				loseOriginal(s)
 				s.restore(backup)
+				<-time.After(10 * time.Second)
+				s.dismissLaterChanges() // b's catalog would also keep the copy
+				s.collectAll(true)
 				<-time.After(collectTime)
 				s.settle()
 			})
