@@ -52,7 +52,10 @@ func (s *sim) restoreBackup(g galleryState) {
 	s.must(s.operator, "preview expiry", func(ctx context.Context, c *session) error {
 		due, err := c.DueExpiry(ctx)
 		byPolicy := func(v v1.DueVersion) bool { return v.Action != "purge" }
-		if err == nil && (!due.Held || slices.ContainsFunc(due.Versions, byPolicy)) {
+		if err == nil && !due.Held {
+			s.violate(protected, "expiry is not on hold after a restore")
+		}
+		if err == nil && slices.ContainsFunc(due.Versions, byPolicy) {
 			s.violate(documented, "during the hold and without a policy, this is due: %+v", due)
 		}
 		return err
