@@ -62,6 +62,7 @@ type judge struct {
 	newcomers  map[gallery.VersionRef]resource.Finding // later versions that the state lacks, or has with other content
 	confirmed  map[gallery.VersionRef]bool             // versions of the cluster that were published again later, with the same content
 	deleted    map[gallery.VersionRef]*catalog.Version // newcomers that an entry shows as soft-deleted
+	undone     map[catalog.Subject]record              // the later entries that show the undo of a revocation
 	unreadable map[gallery.Domain][]record
 	lastChange map[resourceName]time.Time         // according to any later entry
 	describers map[resourceName][]gallery.StoreID // see describedBy
@@ -78,6 +79,7 @@ func newJudge(r reading, out *verdict) *judge {
 		newcomers:  map[gallery.VersionRef]resource.Finding{},
 		confirmed:  map[gallery.VersionRef]bool{},
 		deleted:    map[gallery.VersionRef]*catalog.Version{},
+		undone:     map[catalog.Subject]record{},
 		unreadable: map[gallery.Domain][]record{},
 		lastChange: map[resourceName]time.Time{},
 	}

@@ -165,6 +165,9 @@ func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *
 	entry := rec.version
 	own := j.view.Revocation(row.Ref)
 	undoneAt := state.RevocationUndone(j.view, row.Ref)
+	if entry.Revocation == nil && entry.RevocationUndone != 0 {
+		j.undone[rec.key.Subject] = rec
+	}
 	switch {
 	case entry.Revocation != nil && undoneAt != 0 && j.recovery.Outdated(rec.writer, entry.Revocation.Time):
 	case entry.Revocation != nil && own == nil && undoneAt <= rec.key.Index:
@@ -176,6 +179,9 @@ func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *
 		j.revoked[nameKey(row.Ref)] = true
 		j.report(rec, f)
 	case own == nil, deleted != nil:
+	case j.repeatsUndone(rec, own):
+		j.reportUndo(j.undone[rec.key.Subject])
+		j.reportUndo(rec)
 	case entry.Revocation != nil:
 		if later := entry.Revocation; later.Reason != own.Reason && later.Time.After(own.Time) && !afterRecovery(j.view, own.Time) {
 			f := finding(v1.LaterRevocation, entry.Subscription, entry.Name, "it was revoked again: %s", later.Reason)
@@ -183,10 +189,25 @@ func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *
 			j.report(rec, f)
 		}
 	case !afterRecovery(j.view, own.Time) && j.recovery.Witnessed(rec.writer, own.Time):
-		f := finding(v1.LaterRevocation, entry.Subscription, entry.Name, "its revocation was undone")
-		f.Conflict = "a store cannot undo a revocation; run loggia version revoke --undo, or dismiss it"
-		j.report(rec, f)
+		j.reportUndo(rec)
 	}
+}
+
+// repeatsUndone reports whether the cluster has taken its revocation over from the entry of an abandoned restore, whose
+// backup lacked the undo.
+func (j *judge) repeatsUndone(rec record, own *gallery.Revocation) bool {
+	lost := rec.version.Revocation
+	undo, found := j.undone[rec.key.Subject]
+	if !found || lost == nil || lost.Reason != own.Reason || !afterRecovery(j.view, own.Time) {
+		return false
+	}
+	return !lost.Time.After(rec.writer.Recovered) && j.recovery.Witnessed(undo.writer, lost.Time)
+}
+
+func (j *judge) reportUndo(rec record) {
+	f := finding(v1.LaterRevocation, rec.version.Subscription, rec.version.Name, "its revocation was undone")
+	f.Conflict = "a store cannot undo a revocation; run loggia version revoke --undo, or dismiss it"
+	j.report(rec, f)
 }
 
 // needsWithdrawal reports whether the cluster must still stop serving a version whose deletion the recovery has lost.

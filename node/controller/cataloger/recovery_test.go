@@ -530,3 +530,31 @@ func TestChannelWithoutVersionInOneRegionIsTakenOver(t *testing.T) {
 		h.lists("channel:stable>1")
 	})
 }
+
+// The first backup has revocations that were undone later. The second has version 1 unrevoked, and lacks version 2.
+func TestOlderSecondBackupHidesNoUndo(t *testing.T) {
+	afterRestore(t, func(t *testing.T, h *recovered) {
+		h.Do(&command.ClusterSetVersion{Version: command.CurrentVersion})
+		undo := func() {
+			h.Do(&command.VersionRevoke{Ref: ct.Version(1).Ref, Undo: true})
+			h.Do(&command.VersionRevoke{Ref: ct.Version(2).Ref, Undo: true})
+		}
+		h.publish(1)
+		older := h.backup()
+		h.publish(2)
+		h.revoke(1)
+		h.revoke(2)
+		newer := h.backup()
+		undo()
+		h.restore(newer)
+		h.restore(older)
+
+		h.revoke(1)
+		h.publishAs(2, 2)
+		h.revoke(2)
+		h.restart()
+		h.lists("revocation:1? revocation:2?")
+		undo()
+		h.lists("")
+	})
+}
