@@ -56,5 +56,10 @@ func (j *job) retire(ctx context.Context) error {
 	if ctx.Err() != nil || errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrThrottled) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", collect.ErrKept, err)
+	return keptError{err}
 }
+
+// keptError is a collect.ErrKept with only the text of its cause, which need not be the store.
+type keptError struct{ error }
+
+func (e keptError) Unwrap() []error { return []error{collect.ErrKept, e.error} }

@@ -45,7 +45,8 @@ func TestEntryGoesBeforeItsData(t *testing.T) {
 				if !errors.Is(err, blobstore.ErrForbidden) {
 					t.Fatalf("the refused sweep returned %v", err)
 				}
-			case row.Condemned != nil || row.Last.State != gallery.CollectionStopped || !strings.Contains(row.Last.Message, "catalog"):
+			case row.Condemned != nil || row.Last.State != gallery.CollectionStopped ||
+				!strings.HasPrefix(row.Last.Message, "remove deleted versions from the catalog"):
 				t.Fatalf("the refusal has not ended the run: marked %+v, report %+v", row.Condemned, row.Last)
 			default:
 				r.step() // marks again
