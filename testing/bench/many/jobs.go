@@ -19,6 +19,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/testing/bench/measure"
 	"loggia/testing/harness/clusterlab"
 	"loggia/transfer/buffer"
 	"loggia/transfer/publish"
@@ -169,12 +170,14 @@ func (b *bench) rescueList(ctx context.Context) error {
 	home, deadline := b.regions[0], time.Now().Add(time.Minute)
 	for {
 		cmd := b.cluster.CLI(ctx, home, "rescue", "list", "--store", filepath.Join(b.dir, home, "store"), "-o", "json")
-		out, err := cmd.Output()
+		var out bytes.Buffer
+		cmd.Stdout = &out
+		cost, err := measure.Probe{}.Run(ctx, cmd)
 		if err != nil {
 			return err
 		}
-		b.rescuePeak = max(b.rescuePeak, clusterlab.MaxRSS(cmd))
-		err = expectCount(bytes.Count(out, []byte(`"g/i/`)), b.versions)
+		b.rescuePeak = max(b.rescuePeak, cost.RSS)
+		err = expectCount(bytes.Count(out.Bytes(), []byte(`"g/i/`)), b.versions)
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}

@@ -103,7 +103,7 @@ func (p Probe) Run(ctx context.Context, cmd *exec.Cmd) (Cost, error) {
 			select {
 			case err := <-ended:
 				c.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-				c.RSS = max(seen.sum(), maxRSS(cmd))
+				c.RSS = commandRSS(cmd, seen.sum())
 				return err
 			case <-tick.C:
 				if err := seen.readCounters(cmd.Process.Pid); err != nil {

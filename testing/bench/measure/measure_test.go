@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -66,6 +67,21 @@ func TestRun(t *testing.T) {
 	if _, err := p.Run(t.Context(), exec.Command("bash", "-c", "echo alas >&2; exit 3")); err == nil || !strings.Contains(err.Error(), "alas") {
 		t.Errorf("a failing command: %v", err)
 	}
+}
+
+func TestCommandDoesNotInheritThePeakMemoryOfTheBenchmark(t *testing.T) {
+	ballast := bytes.Repeat([]byte{1}, 64<<20)
+	cmd := exec.Command("true")
+	if err := cmd.Run(); err != nil {
+		t.Fatal(err)
+	}
+	if got := commandRSS(cmd, 1<<20); got != 1<<20 {
+		t.Errorf("a command that was sampled at 1 MiB has %d MiB", got>>20)
+	}
+	if got := commandRSS(cmd, 0); got == 0 {
+		t.Error("a command without a sample has no memory")
+	}
+	runtime.KeepAlive(ballast)
 }
 
 // TestRunEndsWithItsContext kills a shell whose child holds the output open.

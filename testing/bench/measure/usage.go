@@ -6,12 +6,19 @@ import (
 	"syscall"
 )
 
-// maxRSS returns the highest peak memory of any one process of a finished command, in bytes.
-func maxRSS(cmd *exec.Cmd) int64 {
-	if u, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		return u.Maxrss << 10
+// counterError covers the difference between two readings of a process's memory, which the kernel counts in batches.
+const counterError = 4 << 20
+
+// commandRSS returns the peak memory of a finished command, in bytes. Sampling misses its last moments. The kernel's figure
+// has those, but a child inherits its parent's peak, so that figure counts only if it is higher than the peak of this process.
+// For a command that ended before the first sample, it is an upper bound.
+func commandRSS(cmd *exec.Cmd, sampled int64) int64 {
+	usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage)
+	own, err := PeakRSS(os.Getpid())
+	if !ok || err == nil && usage.Maxrss<<10 <= own+counterError && sampled > 0 {
+		return sampled
 	}
-	return 0
+	return max(sampled, usage.Maxrss<<10)
 }
 
 // Allocated returns the disk space that a sparse file occupies, in bytes.

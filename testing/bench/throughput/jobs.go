@@ -105,12 +105,11 @@ func (b *bench) baselines() error {
 		{"zstd -1 v1", []string{"sh", "-c", `zstd -1 -q -c "$0" | cat >/dev/null`, b.image("v1")}},
 		{"plain copy v1", []string{"sh", "-c", `cp --sparse=always "$0" "$1" && sync "$1"`, b.image("v1"), copied}},
 	} {
-		began := time.Now()
-		cmd := exec.CommandContext(b.ctx, y.args[0], y.args[1:]...)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w: %s", y.job, err, out)
+		cost, err := measure.Probe{}.Run(b.ctx, exec.Command(y.args[0], y.args[1:]...))
+		if err != nil {
+			return fmt.Errorf("%s: %w", y.job, err)
 		}
-		b.keep(y.job, result{wall: time.Since(began), cpu: cmd.ProcessState.SystemTime() + cmd.ProcessState.UserTime(), data: n, client: clusterlab.MaxRSS(cmd)})
+		b.keep(y.job, result{wall: cost.Wall, cpu: cost.CPU, data: n, client: cost.RSS})
 	}
 	return os.Remove(copied)
 }
@@ -132,12 +131,12 @@ func (b *bench) measure(job, image, region string, commands ...[]string) error {
 	link := b.link()
 	began := time.Now()
 	for _, args := range commands {
-		cmd := b.c.CLI(b.ctx, region, args...)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w\n%s", job, err, out)
+		cost, err := measure.Probe{}.Run(b.ctx, b.c.CLI(b.ctx, region, args...))
+		if err != nil {
+			return fmt.Errorf("%s: %w", job, err)
 		}
-		r.cpu += cmd.ProcessState.SystemTime() + cmd.ProcessState.UserTime()
-		r.client = max(r.client, clusterlab.MaxRSS(cmd))
+		r.cpu += cost.CPU
+		r.client = max(r.client, cost.RSS)
 	}
 	r.wall = time.Since(began)
 	after, err := b.cpu()

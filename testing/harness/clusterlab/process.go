@@ -97,7 +97,7 @@ func (p *Process) PeakRSS() (int64, error) {
 	return measure.PeakRSS(p.PID())
 }
 
-// MaxRSS returns the peak memory of a finished command, in bytes.
+// MaxRSS returns an upper bound of a finished command's peak memory, in bytes. It is never less than that of its parent.
 func MaxRSS(cmd *exec.Cmd) int64 {
 	if u, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
 		return u.Maxrss << 10
