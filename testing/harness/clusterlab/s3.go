@@ -52,6 +52,10 @@ func ServeS3(kind, dir, addr string) error {
 
 // startS3 starts a server in the region's network namespace, through a helper command that prints its address.
 func (c *Cluster) startS3(ctx context.Context, region string) (*Bucket, error) {
+	// The helper cannot download the server, because its namespace has no route to the outside.
+	if _, err := s3servers.Install(ctx, s3servers.Kind(c.o.S3), os.Stderr); err != nil {
+		return nil, err
+	}
 	dir := filepath.Join(c.dir(region), "s3")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
