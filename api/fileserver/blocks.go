@@ -133,12 +133,17 @@ func (q *blockQueue) startFirst(size, slack int64) {
 	q.load(&block{buffer: q.own}, min(ownBlock, q.end-q.position()))
 }
 
-// position returns where the next read begins.
+// position returns where the next read begins. That is the real end of the last block if it is known, because a read that
+// begins inside a frame must decompress it.
 func (q *blockQueue) position() int64 {
 	if len(q.queue) == 0 {
-		q.planned = q.off
 		q.lastEnd = make(chan int64, 1)
 		q.lastEnd <- q.off
+	}
+	select {
+	case q.planned = <-q.lastEnd:
+		q.lastEnd <- q.planned
+	default:
 	}
 	return q.planned
 }

@@ -42,6 +42,29 @@ func TestOneDownloadReadsAhead(t *testing.T) {
 	})
 }
 
+// Each block takes its last frame whole, and so ends late. A read that began before that end would decompress the frame.
+func TestReadAheadBeginsAtTheKnownEndOfABlock(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		read := func(p []byte, _ int64) (int, []Frame, error) {
+			time.Sleep(time.Millisecond)
+			return len(p) + 1000, []Frame{{Length: len(p) + 1000, Stored: 1}}, nil
+		}
+		q := &blockQueue{download: &Download{server: newServer()}, read: read, compress: true, end: 1 << 30}
+		defer q.discard()
+		for range 4 {
+			if !q.start(maxBlock, maxFrame) {
+				t.Fatal("no memory for a block")
+			}
+			time.Sleep(time.Second)
+		}
+		for i, b := range q.queue {
+			if <-b.ready; b.skip != 0 || b.stale {
+				t.Errorf("block %d reads %d bytes again", i, b.skip)
+			}
+		}
+	})
+}
+
 func TestThousandStalledDownloadsAreAdmittedAndLeaveMemory(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		server := newServer()
