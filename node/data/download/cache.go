@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/chunkcache"
 	"loggia/internal/digest"
 	"loggia/node/data/diskcache"
@@ -241,6 +242,7 @@ func (v cachedView) ReadFrames(ctx context.Context, locs []index.Location, o rep
 
 // load returns the frames at locs. They are shared and must not be modified.
 func (v cachedView) load(ctx context.Context, locs []index.Location) ([][]byte, error) {
+	budget.AwaitHeap(ctx)
 	cache := v.reader.cache
 	entries := make([]*cacheEntry, len(locs))
 	own := map[digest.Digest]*cacheEntry{}
