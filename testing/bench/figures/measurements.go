@@ -24,11 +24,11 @@ type measurement struct {
 
 var measurements = []measurement{
 	{"hashing", 1, "go test -run '^$' -bench Sums -count 5 ./internal/digest"},
-	{"copies", 1, bench("peers", "-reps 3 -tools loggia,zstd-pipe,mc -jobs replicate-v2,pull-v1,pull-v2-with-v1")},
+	{"copies", 1, bench("peers", "-baseline= -reps 3 -tools loggia,zstd-pipe,mc -jobs replicate-v2,pull-v1,pull-v2-with-v1")},
 	// The upgrade has its own cluster, because it would find its new packages in the rebuild.
 	{"upgrade", 1, bench("peers", "-baseline= -reps 3 -tools loggia,zstd-pipe -jobs replicate-v2b")},
-	{"long-links", 1, bench("links", "-links long,lossy")},
-	{"short-links", 1, bench("links", "-links cloud,near -mib 512")},
+	{"long-links", 1, bench("links", "-baseline= -links long,lossy")},
+	{"short-links", 1, bench("links", "-baseline= -links cloud,near -mib 512")},
 	{"deltas", 3, bench("delta", "-baseline= -rows gain,bundle-upgrade")},
 	{"feeds", 1, bench("feeds", "-pulls 8")},
 	{"boot", 1, bench("boot", "-baseline= -kvm=false")},
