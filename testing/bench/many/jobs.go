@@ -113,6 +113,8 @@ func (b *bench) request(ctx context.Context, method, url string, body []byte, re
 	return errors.Join(err, drainErr)
 }
 
+// create ends when all catalogs are complete. Nodes write them on a timer, so that work would otherwise count toward
+// whichever job runs then.
 func (b *bench) create(ctx context.Context) error {
 	g, inner := errgroup.WithContext(ctx)
 	g.SetLimit(b.atOnce)
@@ -122,7 +124,15 @@ func (b *bench) create(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	return b.awaitHealthy(ctx)
+	if err := b.awaitHealthy(ctx); err != nil || b.noRescue {
+		return err
+	}
+	for _, region := range b.regions {
+		if err := b.rescueList(ctx, region); err != nil {
+			return fmt.Errorf("catalog of %s: %w", region, err)
+		}
+	}
+	return nil
 }
 
 func (b *bench) createVersion(ctx context.Context, n int) error {
@@ -165,11 +175,11 @@ func (b *bench) awaitHealthy(ctx context.Context) error {
 	return nil
 }
 
-// rescueList repeats loggia rescue list until the first region's catalog has all versions, which may take a minute.
-func (b *bench) rescueList(ctx context.Context) error {
-	home, deadline := b.regions[0], time.Now().Add(time.Minute)
+// rescueList repeats loggia rescue list until the region's catalog has all versions, which may take a minute.
+func (b *bench) rescueList(ctx context.Context, region string) error {
+	deadline := time.Now().Add(time.Minute)
 	for {
-		cmd := b.cluster.CLI(ctx, home, "rescue", "list", "--store", filepath.Join(b.dir, home, "store"), "-o", "json")
+		cmd := b.cluster.CLI(ctx, region, "rescue", "list", "--store", filepath.Join(b.dir, region, "store"), "-o", "json")
 		var out bytes.Buffer
 		cmd.Stdout = &out
 		cost, err := measure.Probe{}.Run(ctx, cmd)
@@ -203,8 +213,17 @@ func (b *bench) pageResources(ctx context.Context) error {
 }
 
 func (b *bench) pageStatus(ctx context.Context) error {
+	return b.pageQuery(ctx, v1.StatusQuery{})
+}
+
+func (b *bench) pageStatusWithoutProblems(ctx context.Context) error {
+	return b.pageQuery(ctx, v1.StatusQuery{NoProblems: true})
+}
+
+func (b *bench) pageQuery(ctx context.Context, q v1.StatusQuery) error {
+	q.Limit = 200
 	count := 0
-	for q := (v1.StatusQuery{Limit: 200}); ; {
+	for {
 		page, err := b.client.QueryStatus(ctx, q)
 		if err != nil {
 			return err

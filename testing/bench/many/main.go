@@ -52,17 +52,17 @@ func main() {
 	})
 }
 
-const rescueJob = "catch up and rescue list"
+const rescueJob = "create, replicate and catalog"
 
 var jobs = []struct {
 	name    string
 	run     func(*bench, context.Context) error
 	repeats bool // short and read-only: averaged, because the kernel counts CPU time in ticks
 }{
-	{"create and replicate", (*bench).create, false},
-	{rescueJob, (*bench).rescueList, false},
+	{rescueJob, (*bench).create, false},
 	{"page through ARM /resources", (*bench).pageResources, true},
 	{"page through /v1/status", (*bench).pageStatus, true},
+	{"the same with problems=none", (*bench).pageStatusWithoutProblems, true},
 	{"20 unpaged /v1/status at once", (*bench).fullStatus, false},
 	{"restart after kill -9", (*bench).restart, false},
 }
@@ -71,7 +71,7 @@ type cost struct {
 	cpu  time.Duration // of all nodes
 	peak int64         // of the largest node since it started, in bytes
 
-	rescuePeak int64 // of loggia rescue list, in bytes; 0 before its job
+	rescuePeak int64 // of loggia rescue list, in bytes
 }
 
 func compare(ctx context.Context, o options, baseline string) error {
@@ -157,10 +157,6 @@ func run(ctx context.Context, o options) (costs []cost, err error) {
 	}
 	defer b.client.Close()
 	for _, job := range jobs {
-		if job.name == rescueJob && o.noRescue {
-			costs = append(costs, cost{})
-			continue
-		}
 		c, err := b.measure(func() error { return job.run(b, ctx) }, job.repeats)
 		if err != nil {
 			return nil, fmt.Errorf("%d versions: %s: %w", o.versions, job.name, err)
