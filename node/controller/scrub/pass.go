@@ -71,7 +71,10 @@ func (c *Checker) due(r *gallery.Repository, b schedule.Beginning) (time.Time, b
 func (c *Checker) nextRange(last *gallery.Check, now time.Time) (from, to uint64) {
 	var under time.Duration
 	if last != nil {
-		from, under = uint64(last.Cursor), now.Sub(last.Round)
+		from = uint64(last.Cursor)
+		if !last.Round.IsZero() { // damage can be reported before the first cycle
+			under = min(max(0, now.Sub(last.Round)), c.o.Period)
+		}
 	}
 	to = scrub.End
 	if part := float64(under+c.o.Quick) / float64(c.o.Period); part < 1 {

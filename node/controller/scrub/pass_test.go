@@ -481,3 +481,21 @@ func TestYieldsToTransfers(t *testing.T) {
 	r.Do(&command.ReplicaClaim{Replica: k, Node: node(1), Lease: lease})
 	want(busyWeight)
 }
+
+func TestRangeStaysWithinTheCycle(t *testing.T) {
+	c := &Checker{o: Options{Quick: time.Hour, Period: 8 * time.Hour}}
+	now := time.Now()
+	for name, tc := range map[string]struct {
+		round time.Time
+		want  uint64
+	}{
+		"no cycle has begun":   {time.Time{}, scrub.End / 8},
+		"the clock went back":  {now.Add(48 * time.Hour), scrub.End / 8},
+		"the cycle is running": {now.Add(-3 * time.Hour), scrub.End / 2},
+		"the cycle is overdue": {now.AddDate(-300, 0, 0), scrub.End},
+	} {
+		if from, to := c.nextRange(&gallery.Check{Round: tc.round}, now); from != 0 || to != tc.want {
+			t.Errorf("%s: the range is %d to %d, want 0 to %d", name, from, to, tc.want)
+		}
+	}
+}
