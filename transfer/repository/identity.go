@@ -96,7 +96,11 @@ func WriteIdentity(ctx context.Context, s blobstore.Store, id Identity) error {
 	if err != nil {
 		return fmt.Errorf("write store identity: %w", err)
 	}
-	if err := put(ctx, IdentityKey, append(b, '\n')); err != nil {
+	err = put(ctx, IdentityKey, append(b, '\n'))
+	if errors.Is(err, ErrIdentity) && CheckIdentity(ctx, s, id) == nil {
+		return nil // a response was lost, and the retry has found its own object
+	}
+	if err != nil {
 		return fmt.Errorf("write store identity: %w", err)
 	}
 	return nil
