@@ -16,6 +16,10 @@ import (
 // ErrWrite means that a grant needs a write, so the leader must serve it.
 var ErrWrite = errors.New("the grant needs a write")
 
+// ErrInconclusive, joined with a refusal, means that the credential may be valid. The client gets the refusal, but it does
+// not count toward the limits on failed logins.
+var ErrInconclusive = errors.New("the credential cannot be verified yet")
+
 // Error is an error of the token endpoint (RFC 6749, section 5.2). Number is Azure's code for it, which Azure's
 // libraries look for in the text.
 type Error struct {

@@ -168,7 +168,7 @@ func (h *handler) finish(w http.ResponseWriter, r *http.Request, g Grant, err er
 		return
 	}
 	var e *Error
-	if errors.As(err, &e) && (e.Code == ErrClient.Code || e.Code == ErrSubjectToken.Code) {
+	if errors.As(err, &e) && (e.Code == ErrClient.Code || e.Code == ErrSubjectToken.Code) && !errors.Is(err, ErrInconclusive) {
 		h.failures.failed(g.Client, address(r))
 	}
 	h.refuse(w, r, err)

@@ -327,6 +327,16 @@ func TestFailedLoginsAreLimited(t *testing.T) {
 	}
 }
 
+func TestInconclusiveLoginsLockNobodyOut(t *testing.T) {
+	r := newRig()
+	r.err = errors.Join(ErrClient, ErrInconclusive)
+	for i := range perAddress + 1 {
+		if w := r.do("POST", "/adfs/oauth2/token", secretForm); w.Code != 401 {
+			t.Fatalf("attempt %d: %d", i, w.Code)
+		}
+	}
+}
+
 func TestManyClientsFromOneAddressAreLimited(t *testing.T) {
 	r := newRig()
 	r.err = ErrClient

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"path"
 	"slices"
@@ -116,6 +117,10 @@ func (s *Service) externalUser(ctx context.Context, v View, g sts.Grant) (extern
 		keys, fetchErr = s.keyCache.keysFor(ctx, issuer, kid)
 		return keys
 	})
+	if errors.Is(fetchErr, errFetchTooSoon) {
+		_, refusal := refuse(fetchErr)
+		return externalUser{}, errors.Join(refusal, fetchErr)
+	}
 	if fetchErr != nil {
 		s.o.Logger.Warn("failed to fetch the OIDC provider's keys", "issuer", issuer.Name, "error", fetchErr)
 		return externalUser{}, sts.ErrUnavailable

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -259,7 +260,9 @@ func TestKeyFetchesAreRateLimited(t *testing.T) {
 	p.kid = "outside-2"
 	next := p.token(t, nil)
 	for range 5 {
-		_, _ = r.exchanged(t, next) // a key id that is not known yet
+		if _, err := r.exchanged(t, next); !errors.Is(err, sts.ErrSubjectToken) || !errors.Is(err, sts.ErrInconclusive) {
+			t.Errorf("a key id that is not known yet: %v", err)
+		}
 	}
 	if n := p.asked.Load(); n != 1 {
 		t.Errorf("the issuer was asked %d times, want once in %s", n, minFetchInterval)
@@ -276,6 +279,15 @@ func TestKeyFetchesAreRateLimited(t *testing.T) {
 	r.now = start.Add(minFetchInterval + staleFor + time.Hour)
 	if _, err := r.exchanged(t, p.token(t, func(c map[string]any) { c["exp"] = start.Add(48 * time.Hour).Unix() })); err != sts.ErrUnavailable {
 		t.Errorf("the issuer has failed for a day: %v, want ErrUnavailable", err)
+	}
+}
+
+func TestUnknownKeyCountsAfterAFetch(t *testing.T) {
+	r, p := exchangeRig(t)
+	retired := p.token(t, nil)
+	p.kid = "outside-2"
+	if _, err := r.exchanged(t, retired); err != sts.ErrSubjectToken {
+		t.Errorf("got %v, want only ErrSubjectToken", err)
 	}
 }
 

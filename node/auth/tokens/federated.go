@@ -60,6 +60,9 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 	})
 	log := s.o.Logger.With("principal", p.ID, "credential", credential.Name)
 	switch {
+	case errors.Is(fetchErr, errFetchTooSoon):
+		log.Info("a federated token was refused", "error", fetchErr)
+		return Minted{}, errors.Join(mismatch, fetchErr)
 	case fetchErr != nil:
 		log.Warn("failed to fetch the OIDC provider's keys", "error", fetchErr)
 		unavailable := *sts.ErrUnavailable

@@ -2,6 +2,7 @@ package tokens
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"net/http/httptest"
 	"slices"
@@ -45,6 +46,13 @@ func TestFederatedLogin(t *testing.T) {
 	}
 	if n := ci.KeyRequests.Load(); n != 1 {
 		t.Errorf("the keys were fetched %d times", n)
+	}
+
+	_, rest, _ := strings.Cut(good.Assertion, ".")
+	newKey := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"RS256","kid":"2"}`)) + "." + rest
+	_, err := r.Token(t.Context(), federatedGrant(newKey))
+	if e, ok := errors.AsType[*sts.Error](err); !ok || e.Code != sts.ErrClient.Code || !errors.Is(err, sts.ErrInconclusive) {
+		t.Errorf("a key that may be newer than the last fetch: %v", err)
 	}
 
 	other := ciissuer.Start(t, httptest.NewTLSServer)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"loggia/api/sts"
 	"loggia/gallery"
 	"loggia/internal/httpclient"
 	"loggia/internal/outgoing"
@@ -77,7 +78,7 @@ func (o *keyCache) set(i *gallery.Issuer) *keySet {
 func (o *keyCache) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([]any, error) {
 	s := o.set(i)
 	if found, enough := s.find(kid, o.clock.Now()); enough {
-		return found, s.errIfNeverFetched()
+		return found, s.errWithoutFetch(found)
 	}
 	select {
 	case s.fetching <- struct{}{}:
@@ -87,7 +88,7 @@ func (o *keyCache) keysFor(ctx context.Context, i *gallery.Issuer, kid string) (
 	}
 	found, enough := s.find(kid, o.clock.Now()) // another caller may have fetched them meanwhile
 	if enough {
-		return found, s.errIfNeverFetched()
+		return found, s.errWithoutFetch(found)
 	}
 	// A caller that disconnects must not make the issuer look unreachable to the others.
 	keys, err := fetchKeys(context.WithoutCancel(ctx), i, o.proxy)
@@ -112,15 +113,21 @@ func (s *keySet) find(kid string, now time.Time) (found []any, enough bool) {
 	return found, fresh || !s.fetched.IsZero() && now.Sub(s.fetched) < minFetchInterval
 }
 
-// errIfNeverFetched returns an error if the provider has never responded.
-func (s *keySet) errIfNeverFetched() error {
+// errWithoutFetch returns an error if the cached keys cannot decide about a token.
+func (s *keySet) errWithoutFetch(found []any) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.got.IsZero() {
 		return errSilent
 	}
+	if len(found) == 0 {
+		return errFetchTooSoon
+	}
 	return nil
 }
+
+// errFetchTooSoon means that the provider may have added the token's key since the last fetch.
+var errFetchTooSoon = fmt.Errorf("%w: its key is unknown, and keys are fetched at most every %s", sts.ErrInconclusive, minFetchInterval)
 
 var errSilent = errors.New("the OIDC provider was recently unreachable; try again shortly")
 
