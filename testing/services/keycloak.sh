@@ -33,6 +33,7 @@ password=$(openssl rand -hex 16)
 spawn keycloak env KC_BOOTSTRAP_ADMIN_USERNAME=admin KC_BOOTSTRAP_ADMIN_PASSWORD="$password" "$home/bin/kc.sh" start --optimized \
   --cache=local --http-host=127.0.0.1 --https-port="$port" --hostname="$keycloak" \
   --https-certificate-file="$work/keycloak.crt" --https-certificate-key-file="$work/keycloak.key"
+defer '[[ -z ${pids[keycloak]:-} ]] || halt keycloak' # SIGKILL would end only kc.sh, and leave Java on the port
 spawn dev "$LOGGIA" dev --port 0 --regions north,east --data "$work/dev" --env-file "$work/env"
 eventually 120 test -s env
 . ./env
