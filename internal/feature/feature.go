@@ -139,7 +139,7 @@ const (
 	RevivingUploads   = 16 // an upload repairs a disk of its target version that has no complete replica
 )
 
-// Cluster version 17.
+// Cluster version 17, release 0.9.0.
 const (
 	FullTakeover = 17 // a takeover soft-deletes a deleted version, and restores the fallbacks of a channel
 
