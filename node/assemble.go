@@ -83,7 +83,7 @@ func (n *Node) assemble() error {
 // newParts builds the components in the order of their dependencies. Nothing runs yet.
 func (n *Node) newParts() (_ *parts, err error) {
 	p := &parts{}
-	n.roster = member.Roster{State: n.machine, Gossip: n.gossip, Links: n.links}
+	n.roster = member.Roster{Self: n.id.Node, State: n.machine, Gossip: n.gossip, Links: n.links}
 	p.rights, p.tokens = n.access()
 	if p.signer, err = sas.NewSigner(n.id.Secret); err != nil {
 		return nil, err
@@ -111,14 +111,14 @@ func (n *Node) newParts() (_ *parts, err error) {
 		State: p.observed,
 		Own:   live,
 		Peers: n.peers,
-		Links: n.links,
+		Nodes: n.roster,
 		Clock: n.clock,
 	}
 	p.services = service.New(service.Options{
 		State:         p.observed,
 		Reads:         n.reads,
 		Log:           n.proposer,
-		Cluster:       clusterControl{log: n.raft, gossip: n.gossip, links: n.links},
+		Cluster:       clusterControl{log: n.raft, roster: n.roster},
 		Access:        p.rights,
 		ClusterSecret: n.id.Secret,
 		Signer:        p.signer,

@@ -7,20 +7,18 @@ import (
 	"sync"
 	"time"
 
-	"loggia/cluster/gossip"
 	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/node/links"
+	"loggia/node/member"
 	"loggia/node/service"
 )
 
 // clusterControl implements service.Consensus.
 type clusterControl struct {
 	log    *raftlog
-	gossip *gossip.Gossip
-	links  *links.Table
+	roster member.Roster
 }
 
 func (c clusterControl) Leader() (gallery.NodeID, bool) { return c.log.Leader() }
@@ -34,9 +32,11 @@ func (c clusterControl) Servers() ([]service.Server, error) {
 	return out, err
 }
 
-func (c clusterControl) Alive(id gallery.NodeID) string { return string(c.gossip.State(string(id))) }
+func (c clusterControl) GossipState(id gallery.NodeID) string {
+	return string(c.roster.Gossip.Member(string(id)).State)
+}
 
-func (c clusterControl) Reaches(id gallery.NodeID) bool { return c.links.Reachable(id) }
+func (c clusterControl) Reaches(id gallery.NodeID) bool { return c.roster.Reaches(id) }
 
 func (c clusterControl) JoinToken(id gallery.TokenID, secret [32]byte) (string, error) {
 	cluster := c.log.machine.View().Cluster()
@@ -80,7 +80,7 @@ func (c clusterControl) UnconfirmedRegions(ctx context.Context) (regions []galle
 // hasApplied waits until a node has applied a recent index. A node of any release knows the state's hash at that
 // index once it has.
 func (c clusterControl) hasApplied(ctx context.Context, id gallery.NodeID, index uint64) bool {
-	if c.Alive(id) == "dead" && !c.Reaches(id) { // either may be out of date
+	if !c.roster.Alive(id) && !c.roster.Reaches(id) { // either may be out of date
 		return false
 	}
 	c.log.raft.Expedite(string(id))

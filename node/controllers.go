@@ -15,7 +15,6 @@ import (
 	"loggia/node/controller/mirror"
 	"loggia/node/controller/replication"
 	"loggia/node/links"
-	"loggia/node/member"
 	"loggia/node/service"
 )
 
@@ -41,7 +40,7 @@ func (n *Node) controllers(p *parts) map[string]func(context.Context) error {
 		Self:    n.id.Node,
 		State:   n.machine,
 		Reports: n.proposer,
-		Nodes:   member.Workers{Gossip: n.gossip},
+		Nodes:   n.roster,
 		Disks:   p.files,
 		Clock:   n.clock,
 		Log:     n.logger("feeds"),

@@ -17,7 +17,7 @@ const (
 	leaderlessAfter = 30 * time.Second
 )
 
-// advertiseImpairment tells the other nodes when this one cannot do its share of the work. See member.Workers.
+// advertiseImpairment tells the other nodes when this one cannot do its share of the work. See Roster.TakesWork.
 func (n *Node) advertiseImpairment(ctx context.Context, repos *stores.RepositoryCache) error {
 	usable := func(s *gallery.Store) bool { return repos.Has(s.ID) && repos.Down(s.ID) == nil }
 	for backoff.Sleep(ctx, impairmentInterval) == nil {

@@ -33,7 +33,7 @@ func (m linkMetrics) Collect(out chan<- prometheus.Metric) {
 		}
 		if l.State == links.Up {
 			gauge(descLinkUp, 1)
-		} else if m.n.roster.Reachable(row.ID) || m.n.links.Responds(row.ID) {
+		} else if !m.n.roster.Missing(row.ID) || m.n.links.Responds(row.ID) {
 			gauge(descLinkUp, 0)
 		}
 		if l.State == links.Up && l.RTT > 0 {

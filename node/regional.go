@@ -25,7 +25,6 @@ import (
 	"loggia/node/data/pages"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
-	"loggia/node/member"
 	"loggia/node/service"
 	"loggia/node/status"
 	"loggia/transfer/replicate"
@@ -74,7 +73,7 @@ func (n *Node) newKeyring() (*keyring.Keyring, error) {
 		State:   n.machine,
 		Reports: n.proposer,
 		Peers:   n.peers,
-		Links:   n.links,
+		Nodes:   n.roster,
 		Log:     n.logger("encryption"),
 	})
 }
@@ -221,7 +220,6 @@ func (r *regional) buildPeerTransfers() {
 		Self:    n.id.Node,
 		Region:  n.id.Region,
 		Nodes:   n.roster,
-		Links:   n.links,
 		Peers:   n.peers,
 		Repos:   r.repos,
 		Damage:  r.damage,
@@ -387,7 +385,7 @@ func (r *regional) buildImports() {
 		Region:  n.id.Region,
 		State:   n.machine,
 		Reports: n.proposer,
-		Nodes:   member.Workers{Gossip: n.gossip},
+		Nodes:   n.roster,
 		Uploads: r.uploads,
 		Fetch:   n.web,
 		Live:    r.live,

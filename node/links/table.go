@@ -166,17 +166,9 @@ func (l *ownLink) current() Link {
 	return l.Link
 }
 
-// Reachable reports whether a request from this node is likely to get a response. Gossip decides for an unknown link.
-func (t *Table) Reachable(to gallery.NodeID) bool {
-	if state := t.Link(t.self, to).State; state != Unknown {
-		return state == Up
-	}
-	return t.gossip.Alive(to)
-}
-
 // Responds reports whether a node is reachable from this one, or responds to one that does.
 func (t *Table) Responds(node gallery.NodeID) bool {
-	if t.Reachable(node) {
+	if t.Link(t.self, node).State == Up {
 		return true
 	}
 	t.mu.Lock()

@@ -11,23 +11,23 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-func TestObservationsOverrideGossip(t *testing.T) {
+func TestLinkFollowsObservations(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		table := New("A", &meshNode{})
 		expect := func(want string) {
 			t.Helper()
-			if got := fmt.Sprint(table.Link("A", "B").State, table.Reachable("B"), table.Reachable("dead")); got != want {
+			if got := fmt.Sprint(table.Link("A", "B").State, table.Link("A", "dead").State); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
-		expect("unknown true false")
+		expect("unknown unknown")
 		changed, began := table.Changed(), time.Now()
 		table.Failed("B", errors.New("stalled"))
 		table.Succeeded("dead", 0)
 		<-changed
-		expect("down false true")
+		expect("down up")
 		<-time.After(time.Minute)
-		expect("down false false")
+		expect("down unknown")
 		table.Succeeded("B", time.Millisecond)
 		table.Succeeded("B", time.Second)
 		table.FailedSince("B", began, errors.New("a dial from before the repair"))

@@ -20,7 +20,7 @@ func TestForwardWaitsUntilTheLinkStaysDown(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		go io.Copy(io.Discard, far)
-		table := links.New("0", Workers{gossiped{{}, {}}})
+		table := links.New("0", Roster{Gossip: gossiped{{}, {}}})
 		f := Forwarder{"0", table, peer.NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) { return near, nil })}
 		time.AfterFunc(time.Minute, func() { table.Failed("1", io.EOF) })
 		time.AfterFunc(time.Minute+10*time.Second, func() { table.Succeeded("1", 0) })

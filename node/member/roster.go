@@ -1,39 +1,81 @@
 package member
 
 import (
+	"slices"
+
 	"loggia/cluster/gossip"
 	"loggia/gallery"
 	"loggia/node/links"
 	"loggia/node/raftclient"
 )
 
-// Roster combines the members in the cluster state with what gossip and the table of links know about them.
+// Gossip is the part of *gossip.Gossip that a Roster reads.
+type Gossip interface {
+	Member(node string) gossip.Member
+	Members() []gossip.Member
+	Impairment() gossip.Impairment
+}
+
+// Roster alone answers whether a node is there. Gossip and the table of links only hold observations. Each of its
+// predicates has one meaning, and may be asked about this node too.
 type Roster struct {
+	Self   gallery.NodeID
 	State  raftclient.State
-	Gossip *gossip.Gossip
+	Gossip Gossip
 	Links  *links.Table
 }
 
-// Alive reports whether gossip does not consider a node dead. Use Workers to divide work, and Reaches to choose a peer.
-func (r Roster) Alive(id gallery.NodeID) bool { return r.Gossip.State(string(id)) != "dead" }
+// Alive reports whether gossip has not declared a node dead. All nodes get about the same answer, so they can divide
+// work by it. It stays true for 30 seconds or more after a crash.
+func (r Roster) Alive(id gallery.NodeID) bool {
+	return r.Gossip.Member(string(id)).State != gossip.IsDead
+}
 
-// Reachable reports whether gossip is in touch with a node. Unlike Alive, it is false for one that it has not heard of.
-func (r Roster) Reachable(id gallery.NodeID) bool { return r.Gossip.State(string(id)) == "alive" }
+// TakesWork reports whether a node is alive, and should get work that has no lease. A node is alive as long as any path
+// leads to it, even if it could never finish that work, so it advertises its own impairment.
+func (r Roster) TakesWork(id gallery.NodeID) bool {
+	switch m := r.Gossip.Member(string(id)); {
+	case m.State == gossip.IsDead:
+		return false
+	case r.Gossip.Impairment().NoLeader: // the whole cluster may lack one, and moving running work would not help
+		return true
+	case m.Meta.Impairment.NoLeader:
+		return false
+	case m.Meta.Impairment.NoStore: // without a better node, it must try and report why the work fails
+		return !slices.ContainsFunc(r.Gossip.Members(), func(other gossip.Member) bool {
+			unimpaired := other.Meta.Impairment == gossip.Impairment{}
+			return other.Meta.Region == m.Meta.Region && other.State == gossip.IsAlive && unimpaired
+		})
+	}
+	return true
+}
 
-// Reaches reports whether a request from this node to another is likely to get a response.
-func (r Roster) Reaches(id gallery.NodeID) bool { return r.Links.Reachable(id) }
+// Reaches reports whether a request from this node to another is likely to get a response. Use it to choose a peer.
+// Gossip decides for a link that has not been used lately.
+func (r Roster) Reaches(id gallery.NodeID) bool {
+	if state := r.Links.Link(r.Self, id).State; state != links.Unknown {
+		return state == links.Up
+	}
+	return r.Alive(id)
+}
+
+// Missing reports whether an operator is told that a node is down. Unlike Alive, it also counts a node that gossip has
+// not heard of.
+func (r Roster) Missing(id gallery.NodeID) bool {
+	return id != r.Self && r.Gossip.Member(string(id)).State != gossip.IsAlive
+}
 
 // NodesIn lists the nodes of a region, or of all regions for "". Those that this node does not reach come last.
 func (r Roster) NodesIn(region gallery.RegionName) []gallery.NodeID {
-	var alive, dead []gallery.NodeID
+	var reached, others []gallery.NodeID
 	for _, row := range r.State.View().Nodes(region) {
 		if r.Reaches(row.ID) {
-			alive = append(alive, row.ID)
+			reached = append(reached, row.ID)
 		} else {
-			dead = append(dead, row.ID)
+			others = append(others, row.ID)
 		}
 	}
-	return append(alive, dead...)
+	return append(reached, others...)
 }
 
 // HeldVersion returns a member's cluster.hold_version; 0 means no hold.

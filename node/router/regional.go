@@ -57,10 +57,9 @@ func (rt *Router) sendToRegion(w http.ResponseWriter, r *http.Request, region ga
 
 // workersFirst moves the reachable nodes that have a leader and a store to the front.
 func (rt *Router) workersFirst(nodes []gallery.NodeID) []gallery.NodeID {
-	workers := member.Workers{Gossip: rt.o.Roster.Gossip}
 	var first, others []gallery.NodeID
 	for _, id := range nodes {
-		if rt.o.Roster.Reaches(id) && workers.Alive(id) {
+		if rt.o.Roster.Reaches(id) && rt.o.Roster.TakesWork(id) {
 			first = append(first, id)
 		} else {
 			others = append(others, id)

@@ -104,7 +104,7 @@ func (t *Transfers) importers(v *state.View, rows ...*gallery.ImageVersion) (out
 		}
 		listed[row.Location] = true
 		for _, n := range v.Nodes(row.Location) {
-			if n.ID == t.Self || t.Links.Reachable(n.ID) {
+			if n.ID == t.Self || t.Nodes.Reaches(n.ID) {
 				out = append(out, n.ID)
 			}
 		}

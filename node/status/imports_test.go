@@ -20,7 +20,7 @@ type importingNodes struct {
 	down bool
 }
 
-func (n *importingNodes) Reachable(id gallery.NodeID) bool { return id != "dead" }
+func (n *importingNodes) Reaches(id gallery.NodeID) bool { return id != "dead" }
 
 func (n *importingNodes) Live(_ context.Context, id gallery.NodeID) ([]peer.Live, error) {
 	switch {
@@ -46,7 +46,7 @@ func TestImportOnAnotherNode(t *testing.T) {
 	at := now
 	clock := nodetest.Clock(func() time.Time { return at })
 	nodes := &importingNodes{t: t, busy: NewRegistry(clock)}
-	transfers := &Transfers{Peers: nodes, Links: nodes, Clock: clock}
+	transfers := &Transfers{Peers: nodes, Nodes: nodes, Clock: clock}
 	expect := func(want v1.ImportStatus) {
 		t.Helper()
 		want.LUN, want.Region = gallery.LUNOS, "b"

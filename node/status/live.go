@@ -27,7 +27,7 @@ type Transfers struct {
 	State raftclient.State
 	Own   *Registry // the transfers of this node
 	Peers Peers
-	Links interface{ Reachable(gallery.NodeID) bool }
+	Nodes interface{ Reaches(gallery.NodeID) bool }
 	Clock steady.Source
 
 	mu     sync.Mutex
@@ -168,7 +168,7 @@ func (t *Transfers) poll(ctx context.Context, id gallery.NodeID) {
 	switch {
 	case id == t.Self:
 		live = t.Own.Live()
-	case t.Links.Reachable(id):
+	case t.Nodes.Reaches(id):
 		live, err = t.Peers.Live(ctx, id)
 	default:
 		return

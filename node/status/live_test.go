@@ -27,7 +27,7 @@ func (w *workers) Live(_ context.Context, id gallery.NodeID) ([]peer.Live, error
 	return []peer.Live{{Disk: gallery.DiskID(id), Slot: 1}}, nil
 }
 
-func (*workers) Reachable(gallery.NodeID) bool { return true }
+func (*workers) Reaches(gallery.NodeID) bool { return true }
 
 func putTransfers(tx *state.Tx, n int) {
 	for i := range n {
@@ -58,7 +58,7 @@ func TestWaitsOfSeveralNodes(t *testing.T) {
 func TestOnlyMissedPollsAgeATransfer(t *testing.T) {
 	v := stateWith(t, func(tx *state.Tx) { putTransfers(tx, 100) })
 	clock, nodes := now, &workers{}
-	b := &Transfers{Peers: nodes, Links: nodes, Clock: nodetest.Clock(func() time.Time { return clock })}
+	b := &Transfers{Peers: nodes, Nodes: nodes, Clock: nodetest.Clock(func() time.Time { return clock })}
 	for range 100 {
 		clock = clock.Add(100 * time.Millisecond)
 		if live := b.live(t.Context(), v); len(live) != 100 || live[keyOf("d7")].age != 0 {
@@ -82,7 +82,7 @@ func TestStatusOfOneVersionSeesTransfersThatShareItsLimit(t *testing.T) {
 				state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{To: "b"}, Rate: 1000})
 			}
 		})
-		b := &Transfers{Peers: &workers{}, Links: &workers{}, Clock: nodetest.Clock(func() time.Time { return now })}
+		b := &Transfers{Peers: &workers{}, Nodes: &workers{}, Clock: nodetest.Clock(func() time.Time { return now })}
 		if got := len(b.liveOf(t.Context(), v, row)); got != want {
 			t.Errorf("limited: %v: %d transfers, want %d", limited, got, want)
 		}

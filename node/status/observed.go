@@ -23,7 +23,7 @@ type ObservedState struct {
 	Self   gallery.NodeID
 	State  raftclient.State
 	Raft   interface{ Leader() (gallery.NodeID, bool) }
-	Nodes  interface{ Reachable(gallery.NodeID) bool }
+	Nodes  interface{ Missing(gallery.NodeID) bool }
 	Stores OwnStores
 }
 
@@ -66,7 +66,7 @@ func (o *ObservedState) observe(v *state.View, s *gallery.Store) (fault string, 
 	}
 	servesNow := func(n *gallery.Node) bool {
 		untracked := len(s.Nodes) == 0 // older cluster versions do not record which nodes serve a store
-		return n.ID != o.Self && (untracked || slices.Contains(s.Nodes, n.ID)) && o.Nodes.Reachable(n.ID)
+		return n.ID != o.Self && (untracked || slices.Contains(s.Nodes, n.ID)) && !o.Nodes.Missing(n.ID)
 	}
 	switch {
 	case slices.ContainsFunc(v.Nodes(s.Region), servesNow):

@@ -13,7 +13,7 @@ import (
 type sight struct{ leader, otherNode, open, failing bool }
 
 func (s sight) Leader() (gallery.NodeID, bool) { return "other", s.leader }
-func (s sight) Reachable(gallery.NodeID) bool  { return s.otherNode }
+func (s sight) Missing(gallery.NodeID) bool    { return !s.otherNode }
 func (s sight) Has(id gallery.StoreID) bool    { return s.open && id == "own" }
 
 func (s sight) Down(gallery.StoreID) error {

@@ -135,7 +135,7 @@ func TestAnyNodeReportsProgress(t *testing.T) {
 	})
 	at := now
 	others := nodes{worker1: {{Disk: "d", Slot: 1, Total: 100, Have: 10, Sent: 40, Rate: 5, ETA: 10, Retries: 2, Wasted: 3, Sources: []peer.LiveSource{{Name: "a", Bytes: 40, InFlight: 1}}}}}
-	b := &Transfers{Links: &workers{}, Self: "me", Peers: others, Clock: nodetest.Clock(func() time.Time { return at })}
+	b := &Transfers{Nodes: &workers{}, Self: "me", Peers: others, Clock: nodetest.Clock(func() time.Time { return at })}
 	got := b.replica(v, row, 0, b.live(t.Context(), v))
 	if got.Left != 50 || got.Retries != 2 || got.Wasted != 3 || len(got.Sources) != 1 || got.Age != 0 || got.ETANote == "" {
 		t.Errorf("%+v", got)
@@ -159,7 +159,7 @@ func TestOnlyTheClaimHolderCounts(t *testing.T) {
 		})
 	}
 	others := nodes{worker1: {{Disk: "d", Slot: 1, Sent: 10}, {Disk: "e", Slot: 1, Sent: 20}}}
-	b := &Transfers{Links: &workers{}, Self: "me", Peers: others, Clock: nodetest.Clock(func() time.Time { return now })}
+	b := &Transfers{Nodes: &workers{}, Self: "me", Peers: others, Clock: nodetest.Clock(func() time.Time { return now })}
 	b.live(t.Context(), claimed(worker1))
 	delete(others, worker1)
 	others[worker2] = []peer.Live{{Disk: "d", Slot: 1, Sent: 60}}

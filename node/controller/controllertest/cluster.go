@@ -243,10 +243,3 @@ func (c *Cluster) Start(run func(context.Context) error) (stop func()) {
 	})
 	return func() { cancel(); running.Wait() }
 }
-
-// Liveness is a schedule.Liveness.
-type Liveness func(gallery.NodeID) bool
-
-func (f Liveness) Alive(id gallery.NodeID) bool { return f(id) }
-
-func (f Liveness) Reaches(id gallery.NodeID) bool { return f(id) }

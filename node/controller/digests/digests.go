@@ -33,7 +33,7 @@ const (
 type Options struct {
 	Self    gallery.NodeID
 	State   raftclient.State
-	Nodes   schedule.Liveness
+	Nodes   schedule.Workforce
 	Disks   fileserver.Versions
 	Reports raftclient.Reporter
 	Clock   steady.Source
@@ -138,7 +138,7 @@ func (c *Controller) owner(v *state.View, row *gallery.ImageVersion, failed *gal
 	for _, region := range v.ServingRegions(row) {
 		for _, node := range v.Nodes(region) {
 			switch {
-			case !c.o.Nodes.Alive(node.ID):
+			case !c.o.Nodes.TakesWork(node.ID):
 			case region == row.Location:
 				home = append(home, node.ID)
 			default:

@@ -62,7 +62,7 @@ type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
 	State   raftclient.State
-	Nodes   schedule.Liveness
+	Nodes   schedule.Workforce
 	Uploads chunks.Uploads
 	Reports raftclient.Reporter
 	Fetch   Fetcher
@@ -210,7 +210,7 @@ func (l *Loop) ended(id gallery.ImportID, stop context.CancelFunc) {
 func (l *Loop) mine(v *state.View, id gallery.ImportID) bool {
 	var nodes []gallery.NodeID
 	for _, n := range v.Nodes(l.o.Region) {
-		if l.o.Nodes.Alive(n.ID) {
+		if l.o.Nodes.TakesWork(n.ID) {
 			nodes = append(nodes, n.ID)
 		}
 	}

@@ -19,7 +19,6 @@ import (
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
-	"loggia/node/links"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -93,12 +92,12 @@ func (r *harness) wantClaims(n int, versions ...int) {
 // start runs the loop of a node of region b.
 func (r *harness) start(n int) {
 	dir := r.T.TempDir()
-	alive := controllertest.Liveness(func(id gallery.NodeID) bool { return !r.dead[id] })
+	roster := controllertest.Liveness(func(id gallery.NodeID) bool { return !r.dead[id] }).Roster(node(n))
 	source := &endless{r: r}
 	l := New(Options{Self: node(n), Region: "b", State: r.Machine, Reports: r, Sources: source, Seeds: download.NewSeeds(), Repos: r.repos,
 		Live: status.NewRegistry(steady.System{}), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir,
 		Claims: &schedule.Claims{Self: node(n), State: r.Machine, Reports: r}, Uploads: upload.New(upload.Options{}),
-		Limits: r, Nodes: alive, Links: links.New(node(n), alive), Clock: steady.System{}, Log: slog.New(r.log)})
+		Limits: r, Nodes: roster, Links: roster.Links, Clock: steady.System{}, Log: slog.New(r.log)})
 	source.loop = l
 	r.loops = append(r.loops, l)
 	r.end = append(r.end, r.Start(l.Run))

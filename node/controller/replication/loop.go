@@ -58,7 +58,7 @@ type Options struct {
 	Encoder frame.Compressor
 	TempDir string
 	Limits  Limits
-	Nodes   schedule.Liveness
+	Nodes   schedule.Roster
 	Links   *links.Table
 	// A checkpoint also renews the leases that Claims and Uploads hold.
 	Claims  *schedule.Claims

@@ -207,7 +207,7 @@ func (o *observer) reaches(region gallery.RegionName) bool {
 	reached, known := o.reached[region]
 	if !known {
 		reached = slices.ContainsFunc(storageNodes(o.v, region), func(n *gallery.Node) bool {
-			return n.ID != o.o.Self && o.o.Links.Reachable(n.ID)
+			return n.ID != o.o.Self && o.o.Nodes.Reaches(n.ID)
 		})
 		o.reached[region] = reached
 	}

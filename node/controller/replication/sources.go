@@ -13,7 +13,6 @@ import (
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
-	"loggia/node/links"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
@@ -29,8 +28,7 @@ type Finder struct {
 	Scratch *buffer.Pool
 	Serve   serve.Options
 	Damage  *stores.DamageQueue
-	Nodes   schedule.Liveness // nodes that seem dead are used only as a last resort
-	Links   *links.Table
+	Nodes   schedule.Roster // nodes that seem dead are used only as a last resort
 }
 
 // Of implements Sources. It prefers this node's other readable repositories, and then the region's other nodes. Otherwise
@@ -129,7 +127,7 @@ func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target 
 	healthy := func(r *gallery.Replica) bool {
 		return r.Key != target && r.Key.Region == f.Region && r.Whole() && v.Readable(r) && r.Reason != gallery.ReasonDamaged
 	}
-	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Links.Reachable(n.ID) }
+	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Nodes.Reaches(n.ID) }
 	return slices.ContainsFunc(rows, healthy) && slices.ContainsFunc(storageNodes(v, f.Region), livePeer)
 }
 
@@ -247,7 +245,7 @@ func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[galle
 				continue
 			}
 			for _, n := range storageNodes(v, r.Key.Region) {
-				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Links.Reachable(n.ID) {
+				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Nodes.Reaches(n.ID) {
 					done[r.Key.Region] = true
 					m := &peerNode{sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)}}
 					if claimed {
@@ -292,7 +290,7 @@ type sourceNode struct {
 	repair bool // it is asked for chunks from its whole domain
 }
 
-func (n *sourceNode) unreachable() bool { return !n.f.Links.Reachable(n.id) }
+func (n *sourceNode) unreachable() bool { return !n.f.Nodes.Reaches(n.id) }
 
 // Order implements replicate.Ordered.
 func (n *sourceNode) Order() uint64 { return n.order }

@@ -13,7 +13,6 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/stores"
-	"loggia/node/links"
 	"loggia/transfer/replicate"
 )
 
@@ -89,12 +88,12 @@ func TestSourceSelection(t *testing.T) {
 			if err := tx.Commit(); err != nil {
 				t.Fatal(err)
 			}
-			f := &Finder{Self: "here1", Region: "here", Repos: stores.NewRepositoryCache(stores.CacheOptions{}),
-				Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return !slices.Contains(strings.Fields(c.dead), string(id)) })}
-			f.Links = links.New(f.Self, f.Nodes)
+			alive := controllertest.Liveness(func(id gallery.NodeID) bool { return !slices.Contains(strings.Fields(c.dead), string(id)) })
+			roster := alive.Roster("here1")
+			f := &Finder{Self: "here1", Region: "here", Repos: stores.NewRepositoryCache(stores.CacheOptions{}), Nodes: roster}
 			for id := range strings.FieldsSeq(c.dead) {
 				if cut, ok := strings.CutPrefix(id, "cut:"); ok {
-					f.Links.Failed(gallery.NodeID(cut), gallery.ErrUnavailable)
+					roster.Links.Failed(gallery.NodeID(cut), gallery.ErrUnavailable)
 				}
 			}
 			var got []string

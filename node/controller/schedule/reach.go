@@ -6,9 +6,15 @@ import (
 	"loggia/gallery"
 )
 
-// Roster also knows which nodes this one has a working link to. member.Roster implements it.
+// Workforce says among which nodes to divide work that has no lease. A wrong answer only delays or duplicates work.
+// member.Roster implements it.
+type Workforce interface {
+	TakesWork(gallery.NodeID) bool
+}
+
+// Roster says which nodes are not known to be dead, and which ones this node reaches. member.Roster implements it.
 type Roster interface {
-	Liveness
+	Alive(gallery.NodeID) bool
 	Reaches(gallery.NodeID) bool
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"loggia/fsm/state"
-	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/raftclient"
 )
@@ -110,10 +109,4 @@ func (w Workers[K, T]) Run(ctx context.Context) error {
 			return idle
 		},
 	}.Run(ctx)
-}
-
-// Liveness is gossip's opinion of a node, by which controllers divide work. A wrong one only delays or duplicates work.
-// member.Roster and member.Workers implement it.
-type Liveness interface {
-	Alive(gallery.NodeID) bool
 }

@@ -35,9 +35,9 @@ type Peers interface {
 	UsableKeys(context.Context, gallery.NodeID) ([]gallery.Domain, error)
 }
 
-// Links says which nodes are likely to respond. *links.Table implements it.
-type Links interface {
-	Reachable(gallery.NodeID) bool
+// Roster says which nodes are likely to respond. member.Roster implements it.
+type Roster interface {
+	Reaches(gallery.NodeID) bool
 }
 
 type Options struct {
@@ -48,7 +48,7 @@ type Options struct {
 	State   raftclient.State
 	Reports raftclient.Reporter
 	Peers   Peers
-	Links   Links
+	Nodes   Roster
 	Log     *slog.Logger
 }
 

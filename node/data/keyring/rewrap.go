@@ -208,7 +208,7 @@ func (k *Keyring) holders(set *gallery.EncryptionSet) []*gallery.Node {
 			continue
 		}
 		for _, node := range k.o.State.View().Nodes(other.Region) {
-			if k.o.Links.Reachable(node.ID) {
+			if k.o.Nodes.Reaches(node.ID) {
 				reachable = append(reachable, node)
 			} else {
 				silent = append(silent, node)

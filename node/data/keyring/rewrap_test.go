@@ -41,14 +41,14 @@ func (p laggingPeer) DataKey(context.Context, gallery.NodeID, gallery.Domain) ([
 
 type allBut gallery.NodeID
 
-func (silent allBut) Reachable(id gallery.NodeID) bool { return id != gallery.NodeID(silent) }
+func (silent allBut) Reaches(id gallery.NodeID) bool { return id != gallery.NodeID(silent) }
 
 func TestSilentNodesAreAskedLast(t *testing.T) {
 	state, wrapped := memservice.New(t).Machine, gallery.WrappedKey{Ciphertext: "key"}
 	set := &gallery.EncryptionSet{Keys: []gallery.RegionKey{{Region: "north", Wrapped: wrapped}, {Region: "south", Wrapped: wrapped}}}
 	for _, key := range set.Keys {
 		silent := state.View().Nodes(key.Region)[0].ID
-		k := &Keyring{o: Options{Region: "west", State: state, Links: allBut(silent)}}
+		k := &Keyring{o: Options{Region: "west", State: state, Nodes: allBut(silent)}}
 		if got := k.holders(set); len(got) != 2 || got[1].ID != silent {
 			t.Errorf("with a silent node in %s: %v", key.Region, got)
 		}

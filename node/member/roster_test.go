@@ -5,6 +5,7 @@ import (
 
 	"loggia/cluster/gossip"
 	"loggia/gallery"
+	"loggia/node/links"
 )
 
 // gossiped lists the members "0", "1" and so on. The first is this node.
@@ -14,7 +15,7 @@ func (g gossiped) Member(node string) gossip.Member { return g[node[0]-'0'] }
 func (g gossiped) Members() []gossip.Member         { return g }
 func (g gossiped) Impairment() gossip.Impairment    { return g[0].Meta.Impairment }
 
-func TestWorkers(t *testing.T) {
+func TestTakesWork(t *testing.T) {
 	alive := func(region string, i gossip.Impairment) gossip.Member {
 		return gossip.Member{State: gossip.IsAlive, Meta: gossip.Meta{Region: region, Impairment: i}}
 	}
@@ -32,12 +33,26 @@ func TestWorkers(t *testing.T) {
 	} {
 		got := ""
 		for i := range c.members {
-			if id := string(rune('0' + i)); (Workers{c.members}).Alive(gallery.NodeID(id)) {
+			if id := string(rune('0' + i)); (Roster{Gossip: c.members}).TakesWork(gallery.NodeID(id)) {
 				got += id
 			}
 		}
 		if got != c.want {
 			t.Errorf("%s: got the nodes %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestRequestsOverrideGossip(t *testing.T) {
+	alive, dead := gossip.Member{State: gossip.IsAlive}, gossip.Member{State: gossip.IsDead}
+	r := Roster{Self: "0", Gossip: gossiped{alive, alive, dead}}
+	r.Links = links.New(r.Self, r)
+	if !r.Reaches("0") || !r.Reaches("1") || r.Reaches("2") {
+		t.Error("gossip does not decide for unused links")
+	}
+	r.Links.Failed("1", gallery.ErrUnavailable)
+	r.Links.Succeeded("2", 0)
+	if r.Reaches("1") || !r.Reaches("2") {
+		t.Error("gossip decides for links that were used")
 	}
 }
