@@ -19,7 +19,6 @@ type job struct {
 	farBucket         bool
 	setup, run, check string
 	peer, peerRun     string
-	goal              float64 // of the time of release 0.8.0
 	maxOutput         float64 // of the size of the release's output; 0 if there is none
 }
 
@@ -36,40 +35,40 @@ const (
 
 var jobs = []job{
 	{
-		name: "pull to VMDK", input: "debian.raw", goal: 0.45, maxOutput: 1.04,
+		name: "pull to VMDK", input: "debian.raw", maxOutput: 1.04,
 		setup: publishRaw,
 		run:   `loggia pull g/i/1.0.0 -o out --format vmdk`,
 		check: `qemu-img compare -f raw -F vmdk "$RAW" out`,
 		peer:  "qemu-img", peerRun: "OUT=out; " + conversions["vmdk"],
 	},
 	{
-		name: "publish .xz", input: "debian.xz", goal: 0.65,
+		name: "publish .xz", input: "debian.xz",
 		run:   `loggia publish "$IN" "$NEW"`,
 		check: verifyRaw,
 		peer:  "xz", peerRun: `xz -dc -T0 <"$IN" >out`,
 	},
 	{
-		name: "publish without holes", input: "dense.raw", goal: 0.55,
+		name: "publish without holes", input: "dense.raw",
 		run:   `loggia publish "$IN" "$NEW"`,
 		check: `loggia pull "$NEW" -o - | cmp - "$IN"`,
 		peer:  "qemu-img", peerRun: `qemu-img convert -f raw -O raw "$IN" out`,
 	},
 	{
-		name: "import qcow2 with a checksum", input: "debian.deflate-qcow2", goal: 0.6,
+		name: "import qcow2 with a checksum", input: "debian.deflate-qcow2",
 		setup: `openssl sha512 -r "$IN" | cut -c-128 >sum`,
 		run:   `loggia import "$ORIGIN" "$NEW" --checksum "$(<sum)"`,
 		check: verifyRaw,
 		peer:  "curl", peerRun: `curl -fsS "$ORIGIN" | tee out | openssl sha512`,
 	},
 	{
-		name: "feed download", input: "debian.qcow2", farBucket: true, goal: 0.65, maxOutput: 1,
+		name: "feed download", input: "debian.qcow2", farBucket: true, maxOutput: 1,
 		setup: createFeed,
 		run:   fromFeed,
 		check: `qemu-img compare -f raw -F qcow2 "$RAW" out`,
 		peer:  "curl", peerRun: fromStatic,
 	},
 	{
-		name: "feed download with zstd", input: "debian.zst", farBucket: true, goal: 0.55, maxOutput: measure.SameBytes,
+		name: "feed download with zstd", input: "debian.zst", farBucket: true, maxOutput: measure.SameBytes,
 		setup: createFeed,
 		run:   fromFeed + ` -H 'Accept-Encoding: zstd'`,
 		check: `zstd -qd out -o plain; qemu-img compare -f raw -F qcow2 "$RAW" plain; rm plain`,

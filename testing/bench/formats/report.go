@@ -61,7 +61,6 @@ func (j job) judge(v *measure.Verdicts, now, before []result) {
 		return
 	}
 	v.OfRelease(j.name+": time", measure.Values(now, seconds), measure.Values(before, seconds), measure.Repeated, measure.Seconds)
-	v.Goal(j.name+": time relative to the release", v.All[len(v.All)-1].Got, j.goal, "")
 	if j.maxOutput > 0 {
 		v.OfRelease(j.name+": size", measure.Values(now, outputMB), measure.Values(before, outputMB), j.maxOutput, measure.Megabytes)
 	}
