@@ -233,11 +233,16 @@ func (c *cluster) dumpLogs() {
 
 // client returns a client in a region that uses that region's nodes.
 func (c *cluster) client(region string) *client.Client {
+	return c.clientOf(region, c.nodes...)
+}
+
+// clientOf returns a client in a region that uses those of some nodes that are in the region.
+func (c *cluster) clientOf(region string, nodes ...*machine) *client.Client {
 	host := c.regions[region].person
 	var at []string
 	c.addressMu.Lock()
 	defer c.addressMu.Unlock()
-	for _, m := range c.nodes {
+	for _, m := range nodes {
 		if m.region == region {
 			at = append(at, "https://"+m.ip+":"+apiPort)
 		}

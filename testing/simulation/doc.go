@@ -10,6 +10,9 @@
 //
 // TestLiveness heals only a core that holds a quorum, leaves all other faults in place, and requires progress in the core.
 //
+// TestCalm has only ordinary events, such as restarts and slow links. It requires that no node stops, no problem lacks a
+// cause, no data crosses a link twice, and no small release waits for unrelated data.
+//
 // TestRestoreOfAnyAge restores a backup from a random moment of a history, and takes the later changes over.
 //
 // TestRevertOfAnyNodes returns a random set of nodes to earlier files. The cluster must heal or stop, and lose nothing.

@@ -75,22 +75,24 @@ func withLiveness(t *testing.T, seed uint64, layouts [][]string, test func(*live
 		l := &liveness{sim: s, thaw: map[*machine]chan struct{}{}}
 		defer l.disconnect()
 		defer l.impose(newOutage()) // so that the nodes can stop
-		l.awaitVoters()
+		l.voters = l.awaitVoters()
 		test(l)
 	})
 }
 
-func (l *liveness) awaitVoters() {
-	want := len(l.regions) - 1 + len(l.regions)%2
-	l.eventually(documented, l.operator, l.nodes[0], "list the voters", func(ctx context.Context, c *session) error {
+// awaitVoters returns the voters, once there are as many as the regions allow.
+func (s *sim) awaitVoters() (voters []*machine) {
+	want := len(s.regions) - 1 + len(s.regions)%2
+	s.eventually(documented, s.operator, s.nodes[0], "list the voters", func(ctx context.Context, c *session) error {
 		peers, err := c.RaftPeers(ctx)
 		votes := map[string]bool{}
 		for _, p := range peers.Value {
 			votes[p.Address] = p.Voter
 		}
-		l.voters = keepIf(l.nodes, func(m *machine) bool { return votes[m.conf.Advertise] })
-		return errUnless(err, len(l.voters) == want, peers)
+		voters = keepIf(s.nodes, func(m *machine) bool { return votes[m.conf.Advertise] })
+		return errUnless(err, len(voters) == want, peers)
 	})
+	return voters
 }
 
 // chooseCore picks a quorum of the voters, and perhaps more nodes. At least one node stays outside.

@@ -113,10 +113,7 @@ func (p *pipe) readLocked(b []byte) (n int, again time.Time, err error) {
 		return 0, again, nil
 	}
 	first := &p.segs[0]
-	if since, cut := p.net.cuts[p.link]; cut && first.at.After(since) {
-		return 0, again, nil
-	}
-	if f := p.net.filters[p.dialed]; f.DropStreams && first.at.After(f.since) {
+	if p.droppedLocked(*first) {
 		return 0, again, nil
 	}
 	if first.at.After(time.Now()) {
@@ -128,11 +125,29 @@ func (p *pipe) readLocked(b []byte) (n int, again time.Time, err error) {
 	n = copy(b, first.data)
 	first.data = first.data[n:]
 	p.bytes -= n
+	p.net.delivered[p.way] += int64(n)
 	if len(first.data) == 0 {
 		p.segs = p.segs[1:]
 	}
 	p.wakeLocked()
 	return n, again, nil
+}
+
+// droppedLocked reports whether a cut or a filter began before the segment's arrival.
+func (p *pipe) droppedLocked(s segment) bool {
+	since, cut := p.net.cuts[p.link]
+	f := p.net.filters[p.dialed]
+	return cut && s.at.After(since) || f.DropStreams && s.at.After(f.since)
+}
+
+// discardLocked drops the data that the reader has not read.
+func (p *pipe) discardLocked() {
+	for _, s := range p.segs {
+		if past(s.at) && !p.droppedLocked(s) {
+			p.net.delivered[p.way] += int64(len(s.data))
+		}
+	}
+	p.segs = nil
 }
 
 func past(t time.Time) bool { return !t.IsZero() && !t.After(time.Now()) }
@@ -219,7 +234,7 @@ func (c *conn) Close() error {
 		}
 		c.out.ended = true
 		c.in.gone = true
-		c.in.segs = nil
+		c.in.discardLocked()
 		c.in.wakeLocked()
 	}
 	if c.in.ended {

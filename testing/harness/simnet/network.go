@@ -22,6 +22,8 @@ type Network struct {
 	loss   float64
 	shapes map[[2]string]Shape // by sender and receiver
 
+	delivered map[[2]string]int64 // by sender and receiver
+
 	filters map[[2]string]activeFilter // by the host that dials or sends, and its peer
 }
 
@@ -38,7 +40,8 @@ func between(a, b string) link {
 // New returns a network whose links have the given round-trip time, with 10% jitter determined by the seed.
 func New(seed uint64, rtt time.Duration) *Network {
 	return &Network{delay: rtt / 2, rand: rand.New(rand.NewPCG(seed, 0)), hosts: map[string]*Host{}, cuts: map[link]time.Time{},
-		pipes: map[*pipe]bool{}, shapes: map[[2]string]Shape{}, filters: map[[2]string]activeFilter{}}
+		pipes: map[*pipe]bool{}, shapes: map[[2]string]Shape{}, filters: map[[2]string]activeFilter{},
+		delivered: map[[2]string]int64{}}
 }
 
 // Host adds a host.
@@ -76,6 +79,14 @@ func (n *Network) Shape(from, to string, s Shape) {
 			p.wakeLocked()
 		}
 	}
+}
+
+// Delivered returns the bytes that streams have carried from one host to another. Data counts when the receiver reads
+// it, or closes its end after the data has arrived.
+func (n *Network) Delivered(from, to string) int64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.delivered[[2]string{from, to}]
 }
 
 // Cut cuts the link between two hosts.

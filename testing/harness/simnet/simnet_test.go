@@ -145,3 +145,21 @@ func TestPackets(t *testing.T) {
 		}
 	})
 }
+
+func TestDeliveredCountsWhatHasArrived(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := New(1, rtt)
+		a, b := pair(t, n)
+		send(t, a, "read")
+		expect(t, b, "read")
+		send(t, a, "unread")
+		<-time.After(rtt)
+		n.Cut("a", "b")
+		send(t, a, "dropped")
+		<-time.After(rtt)
+		b.Close()
+		if there, back := n.Delivered("a", "b"), n.Delivered("b", "a"); there != 10 || back != 0 {
+			t.Errorf("got %d and %d bytes, want 10 and 0", there, back)
+		}
+	})
+}
