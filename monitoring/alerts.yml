@@ -28,7 +28,7 @@ groups:
           runbook_url: docs/operations/monitoring.md#no-leader
 
       - alert: LoggiaLinkDown
-        expr: loggia_link_up == 0
+        expr: loggia_link_up == 0 unless loggia_link_unneeded
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -35,9 +35,11 @@ tests:
               runbook_url: docs/operations/monitoring.md#a-node-is-down
       - {alertname: LoggiaClusterDown, eval_time: 11m, exp_alerts: []}
 
-  - name: LoggiaLinkDown ignores a short outage
+  - name: LoggiaLinkDown ignores a short outage, and a link that nothing needs
     interval: 1m
     input_series:
+      - {series: 'loggia_link_up{job="loggia", instance="a", peer="d:7443", peer_region="edge"}', values: '0x19'}
+      - {series: 'loggia_link_unneeded{job="loggia", instance="a", peer="d:7443", peer_region="edge"}', values: '1x19'}
       - {series: 'loggia_link_up{job="loggia", instance="a", peer="b:7443", peer_region="south"}', values: '0x9 1x9'}
       - {series: 'loggia_link_up{job="loggia", instance="a", peer="c:7443", peer_region="east"}', values: '1x3 0x3 1x12'}
     alert_rule_test:

@@ -49,6 +49,9 @@ func (n *Node) assemble() error {
 		return err
 	}
 	n.serve(clients, n.peerAPI(p.region, clients))
+	// A node that starts or stops must not seem to run behind a closed port.
+	n.gossip.AnswerHails(true)
+	n.life.onStop("hails", func(context.Context) error { n.gossip.AnswerHails(false); return nil })
 
 	loops := map[string]func(context.Context) error{
 		"founding":          n.finishBootstrap,
@@ -57,6 +60,7 @@ func (n *Node) assemble() error {
 		"discovery":         n.directory.Run,
 		"warm":              n.keepWarm,
 		"pings":             links.Pinger{Table: n.links, Cluster: leadership{n}, Peers: n.peers, RTT: n.config.Cluster.RTT}.Run,
+		"inquiry":           func(ctx context.Context) error { return n.roster.Inquire(ctx, n.peers) },
 		"hash":              n.checkStateHashes,
 		"report":            n.reportSelf,
 		"health":            machineHealth{node: n, backups: p.backups}.report,
@@ -83,7 +87,7 @@ func (n *Node) assemble() error {
 // newParts builds the components in the order of their dependencies. Nothing runs yet.
 func (n *Node) newParts() (_ *parts, err error) {
 	p := &parts{}
-	n.roster = member.Roster{Self: n.id.Node, State: n.machine, Gossip: n.gossip, Links: n.links}
+	n.roster = member.Roster{Self: n.id.Node, State: n.machine, Gossip: n.gossip, Links: n.links, Inquiry: &member.Inquiry{}}
 	p.rights, p.tokens = n.access()
 	if p.signer, err = sas.NewSigner(n.id.Secret); err != nil {
 		return nil, err

@@ -32,9 +32,7 @@ func (c clusterControl) Servers() ([]service.Server, error) {
 	return out, err
 }
 
-func (c clusterControl) GossipState(id gallery.NodeID) string {
-	return string(c.roster.Gossip.Member(string(id)).State)
-}
+func (c clusterControl) Shown(id gallery.NodeID) string { return string(c.roster.Shown(id)) }
 
 func (c clusterControl) Reaches(id gallery.NodeID) bool { return c.roster.Reaches(id) }
 

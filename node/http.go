@@ -190,6 +190,7 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	log := n.logger("peers")
 	service := &peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, limiter: r.limiter, forwarded: router.Forwarded(clients)}
 	h := peer.Handler(service, peerOf, log)
+	h = peer.PingObserver(n.links.Heard, peerOf, h)
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)
 	h = peer.UsableKeysHandler(r.keys.UsableKeys, h)
 	h = peer.ServingHandler(servingSettings{n, r.manager}, h)

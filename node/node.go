@@ -400,6 +400,7 @@ func (n *Node) openGossip(context.Context) error {
 		},
 		Output:    logbridge.Writer(n.logger("gossip")),
 		OnFatal:   n.die,
+		OnReply:   func(id string) { n.links.Heard(gallery.NodeID(id)) },
 		Transport: n.world.Gossip,
 	})
 	if err != nil {

@@ -73,7 +73,7 @@ func (p *peerService) Pong() peer.Pong {
 func (p *peerService) OwnLinks() []peer.Link { return links.Encode(p.n.links.From(p.n.id.Node)) }
 
 func (p *peerService) ExchangeLinks(from gallery.NodeID, in peer.LinkExchange) peer.LinkExchange {
-	return p.n.links.Exchange(from, in)
+	return p.n.roster.Exchange(from, in)
 }
 
 func (p *peerService) Understands() uint32 { return p.n.versionLimit() }

@@ -125,6 +125,23 @@ type Link struct {
 type LinkExchange struct {
 	Cursor uint64    `json:"cursor"`
 	Rows   []LinkRow `json:"rows"`
+
+	// A request may seek nodes. The response then says how long ago the responder last heard of each, if it has. Heard
+	// is nil in the response of 0.9.0.
+	Sought []gallery.NodeID                 `json:"sought,omitempty"`
+	Heard  map[gallery.NodeID]time.Duration `json:"heard,omitzero"`
+}
+
+// PingObserver calls pinged for each ping that it passes on to next.
+func PingObserver(pinged func(from gallery.NodeID), node func(*http.Request) (gallery.NodeID, error), next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == termPath {
+			if from, err := node(r); err == nil {
+				pinged(from)
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // ExchangeLinks shares rows with a node whose Pong has a cursor.

@@ -15,6 +15,9 @@ type Member struct {
 	Joined  time.Time `json:"joined"`
 }
 
+// Missing reports whether the responding node considers the member down.
+func (m Member) Missing() bool { return m.Alive != "alive" }
+
 // RaftPeer is a server in the Raft configuration.
 type RaftPeer struct {
 	ID      string `json:"id"`

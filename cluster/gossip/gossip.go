@@ -12,6 +12,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -26,6 +27,9 @@ type Meta struct {
 	HoldVersion uint32 `json:"h,omitempty"` // the node blocks upgrades beyond this cluster version; 0: no limit
 
 	Impairment Impairment `json:"i,omitzero"`
+
+	// Started tells a node's processes apart. Start sets it. Releases up to 0.9.0 send none.
+	Started int64 `json:"s,omitempty"`
 }
 
 // Options configures Start.
@@ -39,6 +43,9 @@ type Options struct {
 	Output    io.Writer   // memberlist's log
 	OnFatal   func(error) // called if another process has this node's ID; must terminate the process; nil panics
 	Transport Transport   // nil: UDP and TCP
+
+	// OnReply, if set, is called when a node has answered Hail. It must not block.
+	OnReply func(node string)
 
 	// NameByAddress adds the address to the member name. Otherwise a node that was killed and moved appears dead
 	// until memberlist releases its name. Releases before cluster version 10 do not recognize such names.
@@ -74,6 +81,8 @@ type Gossip struct {
 	stop    func() error // runs once, because memberlist panics on a second call
 	self    instance
 	fatal   func(error)
+	onReply func(node string)
+	answers atomic.Bool   // see AnswerHails
 	created chan struct{} // closed once list is set
 
 	// The delegate callbacks record members here, because they must not call memberlist.
@@ -83,7 +92,7 @@ type Gossip struct {
 
 type namedMember struct {
 	Member
-	name string
+	name, address string // in memberlist
 }
 
 // Start starts gossiping.
@@ -94,6 +103,7 @@ func Start(o Options) (*Gossip, error) {
 	if o.OnFatal == nil {
 		o.OnFatal = func(err error) { panic(err) }
 	}
+	o.Meta.Started = time.Now().UnixMilli()
 	meta, err := json.Marshal(o.Meta)
 	if err != nil {
 		return nil, err
@@ -115,6 +125,7 @@ func Start(o Options) (*Gossip, error) {
 		meta:    o.Meta,
 		seen:    map[string][]namedMember{},
 		fatal:   o.OnFatal,
+		onReply: o.OnReply,
 		created: make(chan struct{}),
 		self:    instance{Node: o.Node, Name: o.Node, Address: advertise.String(), Started: time.Now()},
 	}
@@ -196,13 +207,15 @@ func (g *Gossip) Members() []Member {
 func (g *Gossip) State(node string) Alive { return g.Member(node).State }
 
 // Member returns what gossip knows about a node. Its state is IsUnknown if that is nothing.
-func (g *Gossip) Member(node string) Member {
+func (g *Gossip) Member(node string) Member { return g.named(node).Member }
+
+func (g *Gossip) named(node string) namedMember {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if names := g.seen[node]; len(names) > 0 {
-		return names[len(names)-1].Member
+		return names[len(names)-1]
 	}
-	return Member{ID: node, State: IsUnknown}
+	return namedMember{Member: Member{ID: node, State: IsUnknown}}
 }
 
 // Stop announces that this node is leaving and stops gossiping.
@@ -216,7 +229,7 @@ func (g *Gossip) note(n *memberlist.Node, s Alive) {
 	id := nodeID(n.Name)
 	names := slices.DeleteFunc(g.seen[id], func(m namedMember) bool { return m.name == n.Name || m.State != IsAlive })
 	if s == IsAlive || len(names) == 0 {
-		names = append(names, namedMember{Member{id, meta, s, n.Addr.String()}, n.Name})
+		names = append(names, namedMember{Member{id, meta, s, n.Addr.String()}, n.Name, n.Address()})
 	}
 	g.seen[id] = names
 }

@@ -46,8 +46,11 @@ func (g *Gossip) challenge(name, address string) {
 	}()
 }
 
-// NotifyMsg implements memberlist.Delegate. It receives challenges.
+// NotifyMsg implements memberlist.Delegate. It receives hails and challenges.
 func (g *Gossip) NotifyMsg(message []byte) {
+	if g.receiveHail(message) {
+		return
+	}
 	var other instance
 	if json.Unmarshal(message, &other) != nil || other.Node != g.self.Node || other.Address == g.self.Address {
 		return

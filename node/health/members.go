@@ -9,7 +9,7 @@ import (
 
 // The doctor also calls the functions in this file, because nodes of earlier releases do not.
 
-// NodeProblem describes a member that gossip does not report as alive.
+// NodeProblem describes a member that is missing.
 func NodeProblem(m v1.Member) v1.Problem {
 	role := "non-voter"
 	if gallery.Seat(m.Seat).Votes() {

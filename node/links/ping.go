@@ -150,7 +150,7 @@ func (t *Table) plan(v View) {
 	contends := votes && slices.ContainsFunc(v.Members, func(m Member) bool {
 		return t.betweenLocked(v.Leader, m.ID).down() && t.betweenLocked(t.self, m.ID).up()
 	})
-	var rechecks []*ownLink
+	var rechecks, dead []*ownLink
 	asked := 0
 	for _, m := range v.Members {
 		if m.ID == t.self {
@@ -170,11 +170,16 @@ func (t *Table) plan(v View) {
 		case l.State == Down && time.Since(l.Since) > failureMemory && time.Since(l.needed) > failureMemory:
 			l.Link = Link{}
 			t.notifyLocked()
+		case l.State == Down && !t.gossip.Alive(m.ID):
+			dead = append(dead, l)
 		case l.State == Down, l.current().State == Up && time.Since(l.pinged) > rttLifetime:
 			rechecks = append(rechecks, l)
 		}
 	}
-	slices.SortStableFunc(rechecks, func(a, b *ownLink) int { return a.pinged.Compare(b.pinged) })
+	oldestFirst := func(a, b *ownLink) int { return a.pinged.Compare(b.pinged) }
+	slices.SortStableFunc(rechecks, oldestFirst)
+	slices.SortStableFunc(dead, oldestFirst)
+	rechecks = append(rechecks, dead...) // they must not delay the link of a node that has returned
 	for _, l := range rechecks[:min(len(rechecks), maxRechecks)] {
 		l.due = true
 	}

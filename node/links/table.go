@@ -49,7 +49,7 @@ const (
 	rttSamples   = 8
 )
 
-// Gossip says whether a node is running. member.Roster implements it.
+// Gossip says which nodes are not known to be dead. member.Roster implements it.
 type Gossip interface {
 	Alive(gallery.NodeID) bool
 }
@@ -75,6 +75,7 @@ type Table struct {
 type ownLink struct {
 	Link
 	responded time.Time
+	heard     time.Time // see Heard
 	needed    time.Time // when a real request last had trouble
 	samples   []time.Duration
 
@@ -164,21 +165,6 @@ func (l *ownLink) current() Link {
 		return Link{RTT: l.RTT}
 	}
 	return l.Link
-}
-
-// Responds reports whether a node is reachable from this one, or responds to one that does.
-func (t *Table) Responds(node gallery.NodeID) bool {
-	if t.Link(t.self, node).State == Up {
-		return true
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for via, r := range t.rows {
-		if via != t.self && r.links[node].State == Up && t.linkLocked(t.self, via).State == Up {
-			return true
-		}
-	}
-	return false
 }
 
 // Succeeded records a response from a node. rtt is 0 if the request does not measure the round-trip time.

@@ -9,20 +9,22 @@ import (
 	"loggia/node/raftclient"
 )
 
-// Gossip is the part of *gossip.Gossip that a Roster reads.
+// Gossip is the part of *gossip.Gossip that a Roster needs.
 type Gossip interface {
 	Member(node string) gossip.Member
 	Members() []gossip.Member
 	Impairment() gossip.Impairment
+	Hail(node string)
 }
 
 // Roster alone answers whether a node is there. Gossip and the table of links only hold observations. Each of its
 // predicates has one meaning, and may be asked about this node too.
 type Roster struct {
-	Self   gallery.NodeID
-	State  raftclient.State
-	Gossip Gossip
-	Links  *links.Table
+	Self    gallery.NodeID
+	State   raftclient.State
+	Gossip  Gossip
+	Links   *links.Table
+	Inquiry *Inquiry
 }
 
 // Alive reports whether gossip has not declared a node dead. All nodes get about the same answer, so they can divide
@@ -60,9 +62,19 @@ func (r Roster) Reaches(id gallery.NodeID) bool {
 }
 
 // Missing reports whether an operator is told that a node is down. Unlike Alive, it also counts a node that gossip has
-// not heard of.
-func (r Roster) Missing(id gallery.NodeID) bool {
-	return id != r.Self && r.Gossip.Member(string(id)).State != gossip.IsAlive
+// not heard of, and one whose links are down and of which nobody has heard for 20 seconds.
+func (r Roster) Missing(id gallery.NodeID) bool { return r.Shown(id) != gossip.IsAlive }
+
+// Shown returns a node's state for the list of members. A missing node is dead or unknown.
+func (r Roster) Shown(id gallery.NodeID) gossip.Alive {
+	if r.isSilent(id) {
+		return gossip.IsDead
+	}
+	return r.Gossip.Member(string(id)).State
+}
+
+func (r Roster) inGossip(id gallery.NodeID) bool {
+	return r.Gossip.Member(string(id)).State == gossip.IsAlive
 }
 
 // NodesIn lists the nodes of a region, or of all regions for "". Those that this node does not reach come last.

@@ -12,6 +12,7 @@ import (
 type gossiped []gossip.Member
 
 func (g gossiped) Member(node string) gossip.Member { return g[node[0]-'0'] }
+func (g gossiped) Hail(string)                      {}
 func (g gossiped) Members() []gossip.Member         { return g }
 func (g gossiped) Impairment() gossip.Impairment    { return g[0].Meta.Impairment }
 

@@ -22,8 +22,8 @@ type Consensus interface {
 	Servers() ([]Server, error)
 	// TransferLeadership succeeds once to leads, or any node but from if to is empty.
 	TransferLeadership(ctx context.Context, from, to gallery.NodeID) error
-	// GossipState returns what the list of members shows: alive, dead or unknown.
-	GossipState(gallery.NodeID) string
+	// Shown returns what the list of members shows: alive, dead or unknown.
+	Shown(gallery.NodeID) string
 	// Reaches reports whether a node is likely to respond to this one.
 	Reaches(gallery.NodeID) bool
 	// UnconfirmedRegions returns the regions that do not confirm in time that they have this node's state.
@@ -93,7 +93,7 @@ func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 			Address: n.Address,
 			Seat:    string(n.Seat),
 			Leader:  n.ID == leader,
-			Alive:   s.o.Cluster.GossipState(n.ID),
+			Alive:   s.o.Cluster.Shown(n.ID),
 			Version: n.Version,
 			Joined:  n.Joined,
 		})

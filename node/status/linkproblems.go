@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
@@ -12,53 +11,36 @@ import (
 	"loggia/node/links"
 )
 
-// linkDelay is how long a link between running nodes must be down to be a problem. After a restart, the table takes
-// that long to show the node's links as up again.
-const linkDelay = 15 * time.Second
-
-// LinkTable is what this node knows about network links. *links.Table implements it.
-type LinkTable interface {
-	Link(from, to gallery.NodeID) links.Link
-	PeerWithLeader() (gallery.NodeID, bool)
-	Responds(gallery.NodeID) bool
-	Failures() []links.Ends
-}
-
 func (s *MemberProblems) link(from, to string) links.Link {
 	return s.Links.Link(gallery.NodeID(from), gallery.NodeID(to))
 }
 
-// linkProblems returns one problem for each pair of running nodes with a failed link, those of the leader first.
+func (s *MemberProblems) failed(from, to string) bool {
+	return s.Roster.LinkFailed(gallery.NodeID(from), gallery.NodeID(to))
+}
+
+// linkProblems returns one problem for each pair of nodes with a failed link that is needed, those of the leader first.
 // stranded has the IDs of the nodes that the leader does not reach.
 func (s *MemberProblems) linkProblems(members []v1.Member) (out []v1.Problem, stranded []string) {
-	before := s.linkSeen
-	s.linkSeen = map[links.Ends]time.Time{}
-	failures := s.Links.Failures()
+	failures := s.Roster.FailedLinks()
 	if len(failures) == 0 {
 		return nil, nil
 	}
-	running := map[gallery.NodeID]v1.Member{}
+	byID := map[gallery.NodeID]v1.Member{}
 	for _, m := range members {
-		if m.Alive == "alive" || s.Links.Responds(gallery.NodeID(m.ID)) {
-			running[gallery.NodeID(m.ID)] = m
-		}
+		byID[gallery.NodeID(m.ID)] = m
 	}
 
 	var others []v1.Problem
+	needs := LinkNeeds{View: s.State.View(), Roster: s.Roster, Links: s.Links}
+	listed := map[links.Ends]bool{}
 	for _, ends := range failures {
 		pair := links.Ends{From: min(ends.From, ends.To), To: max(ends.From, ends.To)}
-		a, b := running[pair.From], running[pair.To]
-		if _, listed := s.linkSeen[pair]; listed || a.ID == "" || b.ID == "" {
+		a, b := byID[pair.From], byID[pair.To]
+		if listed[pair] || a.Missing() || b.Missing() || !needs.Needed(ends) {
 			continue
 		}
-		seen, known := before[pair]
-		if !known {
-			seen = time.Now()
-		}
-		s.linkSeen[pair] = seen
-		if time.Since(seen) < linkDelay {
-			continue
-		}
+		listed[pair] = true
 
 		p := s.linkProblem(a, b)
 		if b.Leader {
@@ -161,7 +143,7 @@ func (s *MemberProblems) leaderProblem(peers []v1.RaftPeer) v1.Problem {
 func (s *MemberProblems) failedAmong(group []v1.RaftPeer) (failed []string) {
 	for i, a := range group {
 		for _, b := range group[i+1:] {
-			if s.link(a.ID, b.ID).State == links.Down || s.link(b.ID, a.ID).State == links.Down {
+			if s.failed(a.ID, b.ID) || s.failed(b.ID, a.ID) {
 				failed = append(failed, "between "+nodeName(a.Region, a.Address)+" and "+nodeName(b.Region, b.Address))
 			}
 		}
@@ -171,7 +153,7 @@ func (s *MemberProblems) failedAmong(group []v1.RaftPeer) (failed []string) {
 
 // blameLinks names the link as the cause if the leader has withdrawn a store because it reaches no running node of its
 // region.
-func blameLinks(table LinkTable, members []v1.Member, region string, problems []v1.Problem) []v1.Problem {
+func blameLinks(roster Roster, members []v1.Member, region string, problems []v1.Problem) []v1.Problem {
 	i := slices.IndexFunc(problems, func(p v1.Problem) bool { return p.Code == health.StoreDown.Code })
 	leader := slices.IndexFunc(members, func(m v1.Member) bool { return m.Leader })
 	if i < 0 || leader < 0 {
@@ -179,10 +161,10 @@ func blameLinks(table LinkTable, members []v1.Member, region string, problems []
 	}
 	var stranded string
 	for _, m := range members {
-		if m.Region != region || m.Alive != "alive" {
+		if m.Region != region || m.Missing() {
 			continue
 		}
-		if table.Link(gallery.NodeID(members[leader].ID), gallery.NodeID(m.ID)).State != links.Down {
+		if !roster.LinkFailed(gallery.NodeID(members[leader].ID), gallery.NodeID(m.ID)) {
 			return problems
 		}
 		stranded = m.Address

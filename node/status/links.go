@@ -50,7 +50,7 @@ func (b *Board) linksOf(ctx context.Context, nodes []*gallery.Node) []map[galler
 	rows := make([]map[gallery.NodeID]links.Link, len(nodes))
 	var requests sync.WaitGroup
 	for i, n := range nodes {
-		if !b.o.Roster.Missing(n.ID) || b.o.Roster.Links.Responds(n.ID) { // otherwise its row may be out of date
+		if !b.o.Roster.Missing(n.ID) { // otherwise its row may be out of date
 			rows[i] = b.o.Roster.Links.From(n.ID)
 		}
 		if i < maxAskedForLinks && n.ID != b.o.Self && b.o.Roster.Reaches(n.ID) {
@@ -62,6 +62,14 @@ func (b *Board) linksOf(ctx context.Context, nodes []*gallery.Node) []map[galler
 		}
 	}
 	requests.Wait()
+	for _, row := range rows {
+		for to, l := range row {
+			if l.State == links.Down && b.o.Roster.Missing(to) {
+				l.Error = "the node is down (" + l.Error + ")"
+				row[to] = l
+			}
+		}
+	}
 	return rows
 }
 

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/links"
-	"loggia/testing/harness/bubble"
 )
 
-// failedLinks is a LinkTable in which all links are up, except those that it lists like "01 10".
+// failedLinks is a LinkTable and a Roster in which all links are up, except those that it lists like "01 10".
 type failedLinks string
 
 func (f failedLinks) Link(from, to gallery.NodeID) links.Link {
@@ -22,7 +22,7 @@ func (f failedLinks) Link(from, to gallery.NodeID) links.Link {
 	return links.Link{State: links.Up}
 }
 
-func (f failedLinks) Failures() (out []links.Ends) {
+func (f failedLinks) FailedLinks() (out []links.Ends) {
 	for _, l := range strings.Fields(string(f)) {
 		out = append(out, links.Ends{From: gallery.NodeID(l[:1]), To: gallery.NodeID(l[1:])})
 	}
@@ -30,25 +30,74 @@ func (f failedLinks) Failures() (out []links.Ends) {
 }
 
 func (failedLinks) PeerWithLeader() (gallery.NodeID, bool) { return "", false }
-func (failedLinks) Responds(gallery.NodeID) bool           { return false }
+func (failedLinks) Missing(id gallery.NodeID) bool         { return id == "x" }
+
+func (f failedLinks) LinkFailed(from, to gallery.NodeID) bool {
+	return f.Link(from, to).State == links.Down
+}
+
+type fixedState struct{ view *state.View }
+
+func (s fixedState) View() *state.View                    { return s.view }
+func (s fixedState) Watched() (*state.View, *state.Watch) { return s.view, nil }
 
 func TestLinkProblemsConcernOnlyRunningNodes(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		cluster := seenCluster{"vvvnN", true}
-		source := MemberProblems{Self: "0", Raft: cluster, Cluster: cluster, Links: failedLinks("04 12 21 32 41")}
-		if got := codesAndNodes(source.Problems()); got != "node-down host4" {
-			t.Errorf("at first: %s", got)
-		}
-		<-time.After(linkDelay)
-		var got []string
-		for _, p := range source.Problems()[1:] {
-			got = append(got, p.Detail)
-		}
-		want := "west (host1) and west (host2) cannot reach each other: no response; west (host3) cannot reach west (host2): no response"
-		if strings.Join(got, "; ") != want {
-			t.Errorf("got %q", got)
+	v := stateWith(t, func(tx *state.Tx) {
+		for id, seat := range map[gallery.NodeID]gallery.Seat{"1": gallery.SeatVoter, "2": gallery.SeatVoter, "3": "", "4": "", "5": ""} {
+			state.Put(tx, &gallery.Node{ID: id, Region: "west", Seat: seat})
 		}
 	})
+	cluster, failed := seenCluster{"vvvnNn", true}, failedLinks("04 12 21 32 35 41")
+	source := MemberProblems{Self: "0", Raft: cluster, State: fixedState{v}, Cluster: cluster, Roster: failed, Links: failed}
+	var got []string
+	for _, p := range source.Problems() {
+		got = append(got, p.Detail)
+	}
+	want := "the non-voter in west is unreachable; west (host1) and west (host2) cannot reach each other: no response; " +
+		"west (host3) cannot reach west (host2): no response"
+	if strings.Join(got, "; ") != want {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestLinkBetweenNonVotersIsNeededOnlyByAReplicaWithoutAnotherSource(t *testing.T) {
+	// Each letter is a region with one node and one store. The replica in a is incomplete, and x is missing.
+	for name, c := range map[string]struct {
+		complete, partial string
+		failed            failedLinks
+		paused, want      bool
+	}{
+		"the only source":               {complete: "b", failed: "ab", want: true},
+		"another source":                {complete: "bc", failed: "ab"},
+		"both sources are cut off":      {complete: "bc", failed: "ab ac", want: true},
+		"the other source is down":      {complete: "bx", failed: "ab", want: true},
+		"a peer passes the data on":     {complete: "b", partial: "c", failed: "ab"},
+		"that peer is cut off too":      {complete: "b", partial: "c", failed: "ab cb", want: true},
+		"the link leads to no source":   {complete: "c", failed: "ab ac"},
+		"the replica is paused":         {complete: "b", failed: "ab", paused: true},
+		"no region has the disk at all": {failed: "ab"},
+	} {
+		v := stateWith(t, func(tx *state.Tx) {
+			for _, id := range strings.Split("abcx", "") {
+				region := gallery.RegionName(id)
+				state.Put(tx, &gallery.Node{ID: gallery.NodeID(id), Region: region})
+				state.Put(tx, &gallery.Store{ID: gallery.StoreID(id), Region: region, State: gallery.StoreOK})
+				r := &gallery.Replica{Key: gallery.ReplicaKey{Disk: "disk", Region: region}, Store: gallery.StoreID(id)}
+				if strings.Contains(c.complete, id) {
+					r.State = gallery.ReplicaCompleted
+				} else if c.paused {
+					r.Paused = &gallery.Pause{}
+				}
+				if strings.Contains("a"+c.complete+c.partial, id) {
+					state.Put(tx, r)
+				}
+			}
+		})
+		needs := LinkNeeds{View: v, Roster: c.failed, Links: c.failed}
+		if got := needs.Needed(links.Ends{From: "a", To: "b"}); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
 }
 
 func TestManyFailedLinksAreSummarized(t *testing.T) {
@@ -67,7 +116,7 @@ func TestAdviceWithoutALeader(t *testing.T) {
 		"02 03 04 12 13 14":                   "operator recover",
 		"01 02 03 10 12 13 20 21 23 30 31 32": "Restore TCP between a (a:1) and b (b:1).",
 	} {
-		advice := (&MemberProblems{Self: "0", Links: failed}).leaderProblem(peers).Advice
+		advice := (&MemberProblems{Self: "0", Roster: failed, Links: failed}).leaderProblem(peers).Advice
 		if !strings.Contains(advice, want) || strings.Contains(advice, "recover") != strings.Contains(want, "recover") {
 			t.Errorf("%q: %s", failed, advice)
 		}

@@ -8,7 +8,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/node/health"
-	"loggia/node/links"
+	"loggia/node/raftclient"
 )
 
 // gossipDelay is how long gossip may take to hear of a member after it has joined, or after this node has started.
@@ -19,14 +19,15 @@ const gossipDelay = 30 * time.Second
 type MemberProblems struct {
 	Self    gallery.NodeID
 	Raft    interface{ Leader() (gallery.NodeID, bool) }
+	State   raftclient.State
+	Roster  Roster
 	Links   LinkTable
 	Cluster interface { // both read only memory
 		Members(context.Context) ([]v1.Member, error)
 		RaftPeers(context.Context) ([]v1.RaftPeer, error)
 	}
 
-	firstSeen map[string]time.Time     // of each member, by ID
-	linkSeen  map[links.Ends]time.Time // since when each pair of running nodes has had a failed link
+	firstSeen map[string]time.Time // of each member, by ID
 }
 
 // Problems implements health.Source.
@@ -46,7 +47,7 @@ func (s *MemberProblems) Problems() (out []v1.Problem) {
 		}
 		firstSeen[m.ID] = seen
 		isNew := m.Alive == "unknown" && hasLeader && time.Since(seen) < gossipDelay
-		if m.Alive != "alive" && m.ID != string(s.Self) && !isNew {
+		if m.Missing() && m.ID != string(s.Self) && !isNew {
 			down[m.ID] = true
 			out = append(out, health.NodeProblem(m))
 		}
@@ -78,7 +79,7 @@ func (s *MemberProblems) Problems() (out []v1.Problem) {
 // unreachableIn returns the address of an unreachable node in one of some regions, or "".
 func unreachableIn(members []v1.Member, regions ...gallery.RegionName) string {
 	for _, m := range members {
-		if m.Alive != "alive" && slices.Contains(regions, gallery.RegionName(m.Region)) {
+		if m.Missing() && slices.Contains(regions, gallery.RegionName(m.Region)) {
 			return m.Address
 		}
 	}

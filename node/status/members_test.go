@@ -53,7 +53,7 @@ func TestMemberProblems(t *testing.T) {
 		{"vvvvV", true}: "node-down host4",
 		{"v?V", false}:  "node-down host1, node-down host2, no-leader",
 	} {
-		source := MemberProblems{Self: "0", Raft: cluster, Cluster: cluster, Links: failedLinks("")}
+		source := MemberProblems{Self: "0", Raft: cluster, Cluster: cluster, Roster: failedLinks(""), Links: failedLinks("")}
 		if got := codesAndNodes(source.Problems()); got != want {
 			t.Errorf("%+v: got %q, want %q", cluster, got, want)
 		}
@@ -63,7 +63,7 @@ func TestMemberProblems(t *testing.T) {
 func TestNewMemberIsNoProblemAtFirst(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		cluster := seenCluster{"vvvv?", true}
-		source := MemberProblems{Self: "0", Raft: cluster, Cluster: cluster, Links: failedLinks("")}
+		source := MemberProblems{Self: "0", Raft: cluster, Cluster: cluster, Roster: failedLinks(""), Links: failedLinks("")}
 		first := codesAndNodes(source.Problems())
 		time.Sleep(gossipDelay)
 		if later := codesAndNodes(source.Problems()); first != "" || later != "node-down host4" {

@@ -22,7 +22,7 @@ import (
 type StateProblems struct {
 	State    raftclient.State
 	Metadata Metadata
-	Links    LinkTable
+	Roster   Roster
 	Clock    steady.Source
 }
 
@@ -33,7 +33,7 @@ func (s StateProblems) Problems() (out []v1.Problem) {
 	stores, _ := s.Metadata.StoreConditions(context.Background()) // reads only memory
 	members, _ := s.Metadata.Members(context.Background())        // likewise
 	for _, store := range stores {
-		out = append(out, blameLinks(s.Links, members, store.Region, storeProblems(store, members))...)
+		out = append(out, blameLinks(s.Roster, members, store.Region, storeProblems(store, members))...)
 	}
 	return slices.Concat(out, Problems(v, now), retentionProblems(v, now, members))
 }
@@ -42,7 +42,7 @@ func (s StateProblems) Problems() (out []v1.Problem) {
 // node of the region as its likely cause. Otherwise no node is blamed, since a live one would have served a working store.
 func storeProblems(store v1.StoreStatus, members []v1.Member) []v1.Problem {
 	problems := health.StoreProblems(store)
-	couldServe := func(m v1.Member) bool { return m.Region == store.Region && m.Alive == "alive" }
+	couldServe := func(m v1.Member) bool { return m.Region == store.Region && !m.Missing() }
 	if !slices.ContainsFunc(members, couldServe) {
 		for i := range problems {
 			problems[i].Node = unreachableIn(members, gallery.RegionName(store.Region))

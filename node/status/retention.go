@@ -17,18 +17,18 @@ import (
 // retentionGrace is how long retention may wait for replication to a reachable region before that is a problem.
 const retentionGrace = time.Hour
 
-// retentionCheck finds the policies that cannot do their work. It asks no node, and goes by gossip instead.
+// retentionCheck finds the policies that cannot do their work. It asks no node, and goes by the list of members instead.
 type retentionCheck struct {
 	view     *state.View
 	now      time.Time
-	offline  []gallery.RegionName // these have a node that is not alive
+	offline  []gallery.RegionName // these have a node that is missing
 	servedIn func(*gallery.ImageVersion) []gallery.RegionName
 }
 
 func newRetentionCheck(v *state.View, now time.Time, members []v1.Member) retentionCheck {
 	c := retentionCheck{view: v, now: now}
 	for _, m := range members {
-		if region := gallery.RegionName(m.Region); m.Alive != "alive" && !slices.Contains(c.offline, region) {
+		if region := gallery.RegionName(m.Region); m.Missing() && !slices.Contains(c.offline, region) {
 			c.offline = append(c.offline, region)
 		}
 	}

@@ -16,7 +16,7 @@ func (f Liveness) TakesWork(id gallery.NodeID) bool { return f(id) }
 
 // Roster returns a real roster with an empty table of links, for which f acts as gossip.
 func (f Liveness) Roster(self gallery.NodeID) member.Roster {
-	return member.Roster{Self: self, Gossip: gossiped{f}, Links: links.New(self, f)}
+	return member.Roster{Self: self, Gossip: gossiped{f}, Links: links.New(self, f), Inquiry: &member.Inquiry{}}
 }
 
 type gossiped struct{ alive Liveness }
@@ -28,5 +28,6 @@ func (g gossiped) Member(node string) gossip.Member {
 	return gossip.Member{ID: node, State: gossip.IsDead}
 }
 
+func (gossiped) Hail(string)                   {}
 func (gossiped) Members() []gossip.Member      { return nil }
 func (gossiped) Impairment() gossip.Impairment { return gossip.Impairment{} }

@@ -42,7 +42,7 @@ func (d *doctor) checkQuorum(status v1.Status, peers []v1.RaftPeer, reports []v1
 	names := map[string]string{}
 	for _, m := range status.Members {
 		names[m.ID] = printable.Node(m.Address, m.Region)
-		if m.Alive != "alive" && m.ID != status.Node {
+		if m.Missing() && m.ID != status.Node {
 			down[m.ID] = true
 			d.addProblem(health.NodeProblem(m))
 		}
