@@ -49,7 +49,13 @@ func (r *run) diff(ctx context.Context, p *plan, found chan<- []*piece) error {
 	if err != nil {
 		return err
 	}
-	return s.spans(ctx)
+	if err := s.spans(ctx); err != nil {
+		return err
+	}
+	if s.pieces < maxOpen && r.o.Compared != nil {
+		r.o.Compared(true)
+	}
+	return nil
 }
 
 func open(ctx context.Context, get manifest.Getter, d Identity) (manifest.Root, manifest.Table, error) {
@@ -71,6 +77,7 @@ type differ struct {
 	found     chan<- []*piece
 	batch     []spanLeaves
 	batchSize int
+	pieces    int    // found so far
 	missing   []bool // by chunk number in the current span: missing and not yet assigned to a frame
 }
 
@@ -148,9 +155,23 @@ func (s *differ) span(pieces []*piece, span int64, chunks manifest.Numbered, tab
 			return nil, err
 		}
 		pieces = append(pieces, p)
+		s.report(jobs)
 	}
 	s.r.o.Share.add(span, present)
 	return pieces, nil
+}
+
+// report passes a piece to Options.Missing. It stops at maxOpen pieces, where the diff starts to wait for the downloads.
+func (s *differ) report(jobs []job) {
+	s.pieces++
+	if s.pieces <= maxOpen && s.r.o.Missing != nil {
+		for _, j := range jobs {
+			s.r.o.Missing(j.want, j.stored())
+		}
+	}
+	if s.pieces == maxOpen && s.r.o.Compared != nil {
+		s.r.o.Compared(false)
+	}
 }
 
 // wanted returns the chunks to download from a frame. It clears them in s.missing, so that no later frame includes them.

@@ -102,8 +102,8 @@ func (m *meter) total() int64 {
 	return m.p.Total
 }
 
-// idleTime returns the time since the last frame was stored.
-func (m *meter) idleTime() time.Duration {
+// sinceLastFrame returns the time since the last frame was stored.
+func (m *meter) sinceLastFrame() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Since(m.last)

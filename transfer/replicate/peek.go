@@ -10,12 +10,20 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Peeked holds the root and top nodes of a disk's manifest and frame table, which Peek downloaded before replication
-// started. Passing it to Run saves two round trips.
+// Peeked holds nodes of a disk's manifest and frame table, which Peek or Measure downloaded before replication started.
+// Passing it to Run saves downloading them again.
 type Peeked struct {
 	disk   Identity
 	frames []peekedFrame
-	nodes  map[chunk.ID][]byte
+	size   int // of the frames
+}
+
+// Size returns the bytes that p keeps in memory. p may be nil.
+func (p *Peeked) Size() int {
+	if p == nil {
+		return 0
+	}
+	return p.size
 }
 
 // peekedFrame holds the arguments of one Target.Add call, which Run repeats on the real target.
@@ -51,9 +59,7 @@ func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	}
 	defer end()
 	r.sourceSet.refresh(o.Sources)
-	get := newNodes(r)
-	_, _, err = get.roots(ctx, o.Disk)
-	p.nodes = get.cache
+	_, _, err = newNodes(r).roots(ctx, o.Disk)
 	return p, err
 }
 
@@ -71,27 +77,22 @@ func (*Peeked) Hasten() {}
 
 // Add implements Target. It keeps a copy of the frame for Run, up to 4 MiB in total.
 func (p *Peeked) Add(_ context.Context, _ pack.Kind, _ uint64, stored []byte, id chunk.ID, plain uint32, refs []chunk.Ref) error {
-	size := len(stored)
-	for _, f := range p.frames {
-		size += len(f.stored)
-	}
-	if size > maxPeeked {
+	if p.size+len(stored) > maxPeeked {
 		return errPeeked
 	}
+	p.size += len(stored)
 	p.frames = append(p.frames, peekedFrame{bytes.Clone(stored), id, plain, append([]chunk.Ref(nil), refs...)})
 	return nil
 }
 
-// addPeeked caches the nodes that Peek downloaded, and adds their frames to the target unless it already has them.
+// addPeeked caches the nodes of p, and adds their frames to the target unless it already has them.
 func (n *nodes) addPeeked(ctx context.Context, p *Peeked) error {
 	if p == nil || p.disk != n.r.o.Disk {
 		return nil
 	}
 	for _, f := range p.frames {
-		for _, ref := range f.refs {
-			if b, ok := p.nodes[ref.ID]; ok {
-				n.keep(ref, b)
-			}
+		if err := n.r.verifyChunks(ctx, f.stored, f.refs, n.keep); err != nil {
+			return err
 		}
 		if missing, err := n.r.target.Missing(ids(f.refs)); err != nil {
 			return err

@@ -103,7 +103,7 @@ func TestPeekVerifiesFrames(t *testing.T) {
 		return pass(bad, refs)
 	})
 	p, err := Peek(t.Context(), optionsFor(t, w.to, w.v1, &progressChecker{t: t}, corruptions))
-	if !errors.Is(err, ErrNoSource) || len(p.frames) != 0 || len(p.nodes) != 0 {
+	if !errors.Is(err, ErrNoSource) || len(p.frames) != 0 {
 		t.Errorf("%d frames, %v, want none and ErrNoSource", len(p.frames), err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -295,7 +295,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 			continue
 		}
 		if p.requests > 1 {
-			if rate, _ := s.speed.get(); rate > 0 && d.stranded(p, now) {
+			if rate, _ := s.speed.get(); rate > 0 && d.stranded(p) {
 				return p
 			}
 			continue
@@ -305,7 +305,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 		if f == nil || f.indexing(now) || len(d.r.wants.remaining(p)) == 0 {
 			continue
 		}
-		took := now.Sub(f.began)
+		took := d.age(f)
 		if f.from == s {
 			if f.lags(took) && !s.load.full(s.inFlight, now) {
 				return p
@@ -326,12 +326,12 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 
 // stranded reports whether all requests for a piece went to unmeasured sources that have sent nothing for
 // unmeasuredTimeout. Unmeasured sources rank first, so unreachable ones would otherwise get the piece forever.
-func (d *dispatcher) stranded(p *piece, now time.Time) bool {
+func (d *dispatcher) stranded(p *piece) bool {
 	for f := range d.requests {
 		if !slices.Contains(f.pieces, p) {
 			continue
 		}
-		if rate, _ := f.from.speed.get(); rate > 0 || f.bytes.Load() > 0 || now.Sub(f.began) < unmeasuredTimeout {
+		if rate, _ := f.from.speed.get(); rate > 0 || f.bytes.Load() > 0 || d.age(f) < unmeasuredTimeout {
 			return false
 		}
 	}

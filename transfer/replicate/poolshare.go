@@ -11,6 +11,9 @@ const (
 	requestBytes = 1 << 20
 	// shedAfter is the age from which a request is canceled to return its memory. Requests on a fast link end sooner.
 	shedAfter = 2 * time.Second
+	// shedBlockedAfter is how long the target may accept nothing before that happens. Canceling a request that waits for the
+	// target discards the data that has arrived for it.
+	shedBlockedAfter = 30 * time.Second
 )
 
 // errShed cancels a request whose memory other work needs. It counts neither as a failure nor as a retry.
@@ -47,7 +50,7 @@ func (d *dispatcher) shed() {
 			oldest = f
 		}
 	}
-	if d.r.sourceSet.now().Sub(oldest.began) >= shedAfter {
+	if d.age(oldest) >= shedAfter || d.r.storing.Read().Current >= shedBlockedAfter {
 		oldest.cancel(errShed)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/internal/steady"
+	"loggia/internal/waitmeter"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -66,6 +67,11 @@ type Options struct {
 	Stall func() time.Duration
 	// Progress is called often, never concurrently, and must be fast.
 	Progress func(Progress)
+	// Missing, if set, is called with the chunks that the target lacks of each frame, and their stored bytes. It must be fast.
+	Missing func(chunks []chunk.Ref, stored int64)
+	// Compared, if set, is called after the last call of Missing. If whole is false, those covered only the first 4,096
+	// pieces with missing data, because the rest of the disk is compared as these arrive.
+	Compared func(whole bool)
 }
 
 // Run compares the disk's trees with the target and downloads the missing chunks. If it returns nil, the target has
@@ -119,7 +125,8 @@ type run struct {
 	wants        *wants
 	decodeBuffer chan []byte // holds the buffer while it is not in use
 	deltas       deltas
-	relayed      atomic.Bool // data is downloaded only from upstream regions
+	relayed      atomic.Bool     // data is downloaded only from upstream regions
+	storing      waitmeter.Meter // calls of Target.Add, whose time does not count against any source
 
 	meter
 }
@@ -135,6 +142,14 @@ func newRun(target Target, o Options) *run {
 	}
 	r.deltas = newDeltas(o.Deltas, &r.meter)
 	return r
+}
+
+// idleTime returns how long the run has been waiting for its sources since it last stored a frame.
+func (r *run) idleTime() time.Duration {
+	if r.storing.Read().Waiting {
+		return 0
+	}
+	return r.sinceLastFrame()
 }
 
 // copy runs the manifest diff and the downloads concurrently.

@@ -36,8 +36,9 @@ type request struct {
 	known       trustedFrames
 	limit       int64
 	began       time.Time
-	connections int64 // used to read the response
-	failures    int   // the source's failure count when the request began
+	storeTime   time.Duration // the run's total wait for its target when the request began
+	connections int64         // used to read the response
+	failures    int           // the source's failure count when the request began
 	bytes       atomic.Int64
 	cancel      context.CancelCauseFunc
 
@@ -58,6 +59,7 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 		known:       trustedFrames{},
 		limit:       1 << 20,
 		began:       d.r.sourceSet.now(),
+		storeTime:   d.r.storing.Read().Total,
 		connections: d.connections(s),
 		failures:    d.r.sourceSet.failureCount(s),
 	}
@@ -91,6 +93,12 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 		d.ended <- requestResult{f, failed, err, d.r.sourceSet.now().Sub(f.began)}
 	})
 	return nil
+}
+
+// age returns how long a request has run, without the time that the run has waited for its target. A slow target holds
+// up all requests, and repeating one would only send its data again.
+func (d *dispatcher) age(f *request) time.Duration {
+	return d.r.sourceSet.now().Sub(f.began) - (d.r.storing.Read().Total - f.storeTime)
 }
 
 // addPiece adds a piece to a request. The first request for a piece loads its chunks from the plan. A piece whose chunks

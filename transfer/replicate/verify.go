@@ -49,6 +49,8 @@ func (r *run) admit(ctx context.Context, s *sourceState, id chunk.ID, f Arrived,
 		}
 	}
 	return d.sink.keep(refs, len(stored)-f.saved, func(lane uint64) error {
+		r.storing.Begin()
+		defer r.storing.End()
 		if err := r.target.Add(ctx, d.kind, lane, stored, id, head.Plain, refs); err != nil {
 			return fmt.Errorf("store frame: %w", err)
 		}

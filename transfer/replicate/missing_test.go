@@ -1,0 +1,94 @@
+package replicate
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"loggia/testing/harness/bubble"
+	"loggia/transfer/buffer"
+	"loggia/transfer/chunk"
+	"loggia/transfer/pack"
+)
+
+// Measure finds what Run downloads, and a second Measure and Run reuse its nodes.
+func TestMeasureAgreesWithRun(t *testing.T) {
+	w := smallFixture(t, 24<<20)
+	var asked []chunk.ID
+	var missing int64
+	o := optionsFor(t, w.to, w.v1, &progressChecker{t: t}, recordingSource(newRegionSource("a", w.from, w.to), &asked))
+	o.Missing = func(_ []chunk.Ref, stored int64) { missing += stored }
+	view := w.to.View()
+	nodes, whole, err := Measure(t.Context(), view, o)
+	if err != nil || !whole || missing == 0 {
+		t.Fatalf("%d bytes, whole: %v, %v", missing, whole, err)
+	}
+	measured, treeNodes := missing, slices.Clone(asked)
+
+	distinct := map[chunk.ID]bool{}
+	for _, id := range treeNodes {
+		distinct[id] = true
+	}
+	repeated := len(treeNodes) - len(distinct) // the leaves of identical spans
+	o.Peeked, asked, missing = nodes, nil, 0
+	if o.Peeked, _, err = Measure(t.Context(), view, o); err != nil || missing != measured || len(asked) > repeated {
+		t.Fatalf("again: %d of %d bytes, %d nodes requested, %v", missing, measured, len(asked), err)
+	}
+
+	asked, missing, whole = nil, 0, false
+	o.Compared = func(all bool) { whole = all }
+	out := w.to.Writer(view)
+	if err := Run(t.Context(), NewTarget(view, out), o); err != nil || !whole || missing != measured {
+		t.Fatalf("the run found %d of %d bytes, whole: %v, %v", missing, measured, whole, err)
+	}
+	if slices.ContainsFunc(asked, func(id chunk.ID) bool { return slices.Contains(treeNodes, id) }) {
+		t.Error("the run requested a node again")
+	}
+	w.to.Finish(out, w.v1)
+	w.to.Check(w.v1, w.d1)
+}
+
+// pausingTarget accepts nothing for 20 s after each 4 MiB, like a writer whose packs wait for a slow store.
+type pausingTarget struct {
+	Target
+	mu    sync.Mutex
+	bytes int
+	until time.Time
+}
+
+func (p *pausingTarget) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id chunk.ID, plain uint32, refs []chunk.Ref) error {
+	p.mu.Lock()
+	if p.bytes += len(stored); p.bytes > 4<<20 {
+		p.bytes, p.until = 0, time.Now().Add(20*time.Second)
+	}
+	until := p.until
+	p.mu.Unlock()
+	time.Sleep(time.Until(until))
+	return p.Target.Add(ctx, kind, lane, stored, id, plain, refs)
+}
+
+func TestSlowTargetCausesNoSecondRequest(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newFixture(t, 32<<20)
+		w.to.Scratch = buffer.New(64 << 20)
+		var asked []chunk.ID
+		only := recordingSource(at(newRegionSource("a", w.from, w.to), 5*time.Millisecond), &asked)
+		view := w.to.View()
+		out := w.to.Writer(view)
+		defer out.Close()
+		o := optionsFor(t, w.to, w.v1, &progressChecker{t: t}, only)
+		o.Streams = 4
+		if err := Run(t.Context(), &pausingTarget{Target: NewTarget(view, out)}, o); err != nil {
+			t.Fatal(err)
+		}
+		distinct := map[chunk.ID]bool{}
+		for _, id := range asked {
+			distinct[id] = true
+		}
+		if len(distinct) != len(asked) {
+			t.Errorf("%d of %d chunks were requested twice", len(asked)-len(distinct), len(distinct))
+		}
+	})
+}
