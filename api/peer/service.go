@@ -70,7 +70,7 @@ type Live struct {
 	Rate    float64        `json:"rate"`
 	ETA     float64        `json:"eta,omitempty"`   // seconds
 	Started int64          `json:"started"`         // Unix seconds
-	Still   float64        `json:"still,omitempty"` // seconds since the last byte arrived
+	Still   float64        `json:"still,omitempty"` // seconds for which it has waited for its source
 
 	Sources []LiveSource `json:"sources,omitempty"`
 	Retries int          `json:"retries,omitempty"`
@@ -84,6 +84,7 @@ type Live struct {
 	Error  string           `json:"error,omitempty"` // of its last attempt
 
 	// A replica that waits has its disk in Waiting, where older nodes do not look. Slot, Step and Note describe it.
+	// A transfer has a Note, and may have a Step, while its store holds it back.
 	Waiting   gallery.DiskID `json:"waiting,omitempty"`
 	Note      string         `json:"note,omitempty"`
 	Tentative bool           `json:"tentative,omitempty"` // the reason of another node of the region takes precedence

@@ -232,7 +232,9 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		applyProgress(&out, d)
 		out.SentLocally = sentLocally(p.Key.Region, d.Live)
 		t.explain(v, p, &d, &out)
-		if out.Rate > 0 {
+		if d.Note != "" && out.Paused == nil {
+			out.ETANote = d.Note
+		} else if out.Rate > 0 {
 			out.ETANote = assumption(v, p, d.Live, live)
 		}
 	default:

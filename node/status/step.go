@@ -28,6 +28,9 @@ const (
 // sourceStallTime is how long a transfer may receive nothing before it is shown as waiting for its source.
 const sourceStallTime = 10 * time.Second
 
+// NoteSlowStore is the note of a transfer that spends most of its time waiting for its own store.
+const NoteSlowStore = "limited by the target store"
+
 // explain fills in the current or next step of an incomplete replica, and the assumption behind its ETA.
 func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Replica) {
 	out.Priority = string(p.Priority)
@@ -53,7 +56,7 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 		out.Step = stepKey
 	case wasComplete, p.Store == "", store != nil && store.Unserved != "" && d == nil:
 		out.Step = StepStore
-	case d != nil && d.Waiting != "":
+	case d != nil && d.Step != "": // it is queued, or its transfer waits for the store
 		out.Step = d.Step
 		out.ETANote = d.Note
 	case d != nil && d.Total == 0 && d.Still <= sourceStallTime.Seconds():

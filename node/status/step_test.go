@@ -52,6 +52,8 @@ func TestSteps(t *testing.T) {
 		"no manifest":     {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Still: 11}), "waiting for source", nil},
 		"copies":          {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Sent: 40, Rate: 5, ETA: 12, Source: "c"}), "copying", []string{"40 of 100 bytes", "5 B/s from c, 12s left", "at the rate of the last 10 s"}},
 		"hears nothing":   {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Sent: 40, Still: 11}), "waiting for source", nil},
+		"a slow store":    {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Sent: 40, Rate: 5, Note: NoteSlowStore}), "copying", []string{"limited by the target store"}},
+		"a blocked store": {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Step: StepStore, Note: NoteSlowStore}), "waiting for a store", []string{"limited by the target store"}},
 		"has come whole":  {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Sent: 100, Still: 11}), "copying", nil},
 		"silent worker":   {gallery.Replica{Store: "s", Claim: claim}, nil, "copying", nil},
 		"an old word":     {gallery.Replica{Store: "s", Claim: claim}, &detail{peer.Live{Total: 100, Sent: 40}, 30 * time.Second}, "copying", []string{"as of 30 s ago"}},

@@ -10,6 +10,7 @@ import (
 	"loggia/api/peer"
 	"loggia/gallery"
 	"loggia/internal/steady"
+	"loggia/internal/waitmeter"
 )
 
 // Key identifies the replica that a transfer writes: one disk in one slot of the node's region.
@@ -46,8 +47,9 @@ type Detail struct {
 	Report
 	Rate    float64 // bytes per second, averaged exponentially over about RateWindow; 0 at first and when stalled
 	Started time.Time
-	Moved   time.Time // when the last byte arrived
-	At      time.Time // when this was read
+	Moved   time.Time         // when the last byte arrived
+	At      time.Time         // when this was read
+	Store   waitmeter.Reading // of its waits for the target store
 }
 
 // Left returns the bytes still to come.
@@ -60,6 +62,11 @@ func (d Detail) ETA() (time.Duration, bool) {
 	}
 	seconds := float64(d.Left()) / d.Rate
 	return time.Duration(min(seconds, maxETA.Seconds()) * float64(time.Second)), true
+}
+
+// sourceWait returns how long the transfer has received nothing although it could have stored it.
+func (d Detail) sourceWait() time.Duration {
+	return max(0, min(d.At.Sub(d.Moved), time.Since(d.Store.Ended)))
 }
 
 // maxETA caps the ETA.
@@ -131,6 +138,8 @@ func NewRegistry(clock steady.Source) *Registry {
 // Transfer is one entry of a registry, fed by the worker that owns it.
 type Transfer struct {
 	r *Registry
+	// Store measures the worker's waits for the target store.
+	Store waitmeter.Meter
 
 	// Guarded by r.mu. Have+Sent <= Total once Total is known.
 	d       Detail
@@ -242,6 +251,7 @@ func (t *Transfer) measure(now time.Time) {
 // detail is the transfer at a moment; t.r.mu is held.
 func (t *Transfer) detail(now time.Time) Detail {
 	d := t.d
+	d.Store = t.Store.Read()
 	d.At, d.Rate = now, t.meter.seen(now, d.Sent+t.partial)
 	if !t.hasRate || now.Sub(d.Moved) > rateTimeout {
 		d.Rate = 0
@@ -312,7 +322,7 @@ func (r *Registry) Live() []peer.Live {
 			Sent:    d.Sent,
 			Rate:    d.Rate,
 			Started: d.Started.Unix(),
-			Still:   max(0, d.At.Sub(d.Moved).Seconds()),
+			Still:   d.sourceWait().Seconds(),
 			Retries: d.Retries,
 			Wasted:  d.Wasted,
 			Deltas:  d.Deltas,
@@ -327,6 +337,12 @@ func (r *Registry) Live() []peer.Live {
 				InFlight: s.InFlight,
 				Failed:   s.Failed,
 			})
+		}
+		if d.Store.Mostly {
+			l.Note = NoteSlowStore
+		}
+		if d.Store.Mostly && d.At.Sub(d.Moved) > sourceStallTime && d.sourceWait() <= sourceStallTime {
+			l.Step = StepStore
 		}
 		if eta, ok := d.ETA(); ok {
 			l.ETA = eta.Seconds()
