@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/blobstore/memory"
 	"loggia/gallery"
 	"loggia/internal/deltapolicy"
 	"loggia/testing/harness/bubble"
@@ -157,6 +159,148 @@ func TestSchedulerSendsSharedDataOnce(t *testing.T) {
 			<-time.After(time.Second) // until b has applied the completion
 			c.kill(c.nodes[0])
 			c.await(time.Minute, "a pull without the source", func() error { return c.same(c.t.Context(), cl, second) })
+		})
+	}
+}
+
+// putVersion gives the disk of a version in region a another name, which also targets region b.
+func (c *deltaCluster) putVersion(name string, of *entry, target v1.TargetRegion) *entry {
+	v, err := c.cl.Version(c.t.Context(), "g", "i", of.name, "")
+	c.check(err)
+	_, err = c.cl.PutVersion(c.t.Context(), v1.Version{Gallery: "g", Image: "i", Name: name, Location: "a",
+		TargetRegions: []v1.TargetRegion{{Name: "a"}, target}, Disks: []v1.Disk{{LUN: gallery.LUNOS, Disk: v.Disks[0].Disk}}}, client.Precondition{})
+	c.check(err)
+	return &entry{name: name, targets: []string{"a", target.Name}, disk: of.disk}
+}
+
+func TestSchedulerLetsASmallFixPassUnrelatedBytes(t *testing.T) {
+	for name, occupy := range map[string]func(c *deltaCluster){
+		"a build of the image": func(c *deltaCluster) { c.backfillB(c.begin(c.newDisk(3), "a")) },
+		"a newer release":      func(c *deltaCluster) { c.putVersion("2.0.0", c.begin(c.newDisk(3), "a"), v1.TargetRegion{Name: "b"}) },
+		"both slots":           func(c *deltaCluster) { c.sendTwoDisksToB("a") },
+		"all memory": func(c *deltaCluster) {
+			c.slowLinkToB("c")
+			for _, from := range []string{"a", "a", "c", "c"} {
+				c.backfillB(c.begin(c.newDisk(3), from))
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withoutSpareMemory(t, []string{"a1", "b1", "c1"}, func(c *deltaCluster) {
+				base := c.newDisk(2)
+				c.publish(base, "a", "b")
+				c.slowLinkToB("a")
+				occupy(c)
+				<-time.After(5 * time.Second)
+				fix := c.begin(slices.Concat(base, c.smallDisk(), c.smallDisk()), "a", "b")
+				c.awaitReplica(20*time.Second, fix, "b", "Completed", "") // the others need 48 s or more
+			})
+		})
+	}
+}
+
+func TestSchedulerSendsALongBackfillOnce(t *testing.T) {
+	withoutSpareMemory(t, []string{"a1", "b1"}, func(c *deltaCluster) {
+		shared := c.newDisk(1)
+		var builds []*entry
+		for range 8 { // more than it measures at a time
+			builds = append(builds, c.begin(slices.Concat(shared, c.smallDisk()), "a"))
+		}
+		c.slowLinkToB("a")
+		for _, e := range builds {
+			c.backfillB(e)
+		}
+		var sent int64
+		for _, e := range builds {
+			c.awaitReplica(2*time.Minute, e, "b", "Completed", "")
+			sent += c.replica(e, "b").Sent
+		}
+		if sent > 2<<20 {
+			c.t.Errorf("%d bytes were sent for 1.5 MiB of distinct data", sent)
+		}
+	})
+}
+
+func TestSchedulerWaitsForASlowStore(t *testing.T) {
+	withoutSpareMemory(t, []string{"a1", "b1"}, func(c *deltaCluster) {
+		var builds []*entry
+		for range 6 {
+			builds = append(builds, c.begin(c.smallDisk(), "a"))
+		}
+		c.regions["b"].store.Add(faults.Rule{Op: faults.Put, Contains: "/p/", Delay: 50 * time.Second})
+		for _, e := range builds {
+			c.backfillB(e)
+		}
+		<-time.After(30 * time.Second)
+		if r := c.replica(builds[0], "b"); r.Step != "waiting for a store" || r.ETANote != "limited by the target store" {
+			c.t.Errorf("a transfer that writes: %+v", r)
+		}
+		if r := c.replica(builds[5], "b"); !strings.HasSuffix(r.ETANote, "limited by the target store") {
+			c.t.Errorf("one behind it: %+v", r)
+		}
+
+		// A transfer that is interrupted still saves its data.
+		_, err := c.cl.RevokeVersion(c.t.Context(), "g", "i", builds[0].name, "broken")
+		c.check(err)
+		for _, e := range builds {
+			c.awaitReplica(10*time.Minute, e, "b", "Completed", "")
+			if r := c.replica(e, "b"); r.Attempts != 1 && r.Sent > 0 {
+				c.t.Errorf("the data of %s was sent again: %+v", e.name, r)
+			}
+		}
+	})
+}
+
+func TestSchedulerKeepsDataWhenTheSourceFails(t *testing.T) {
+	withoutSpareMemory(t, []string{"b1", "c1", "a1"}, func(c *deltaCluster) {
+		c.slowLinkToB("c")
+		e := c.backfillB(c.begin(c.newDisk(4), "c"))
+		<-time.After(50 * time.Second)
+		received := c.replica(e, "b").Sent
+		c.kill(c.nodes[1])
+		<-time.After(2 * time.Minute)
+		c.start(c.nodes[1])
+		c.awaitReplica(5*time.Minute, e, "b", "Completed", "")
+		if r := c.replica(e, "b"); received == 0 || r.Attempts < 2 || r.Have < received {
+			c.t.Errorf("%d bytes had arrived: %+v", received, r)
+		}
+	})
+}
+
+func TestSchedulerPassesAStoreThatHangs(t *testing.T) {
+	for name, rule := range map[string]faults.Rule{
+		"all writes": {Op: faults.Put, Delay: 24 * time.Hour},
+		"only packs": {Op: faults.Put, Contains: "/p/", Delay: 24 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withoutSpareMemory(t, []string{"a1", "b1"}, func(c *deltaCluster) {
+				m := c.nodes[1]
+				c.stop(m)
+				second := m.conf.Stores[0]
+				second.Name, second.Path = "second", "/second"
+				m.conf.Stores, c.regions["b"].second = append(m.conf.Stores, second), memory.New(time.Now, 1<<40)
+				c.start(m)
+				c.ready(m)
+				m.SetSpareMemory(0)
+				c.publish(c.smallDisk(), "a", "b")
+				c.regions["b"].store.Add(rule)
+				defer c.regions["b"].store.Heal()
+				var versions []*entry
+				for n := range 4 { // each gets a replica in both stores
+					version := c.putVersion(fmt.Sprint("2.0.", n), c.begin(c.smallDisk(), "a"), v1.TargetRegion{Name: "b", ReplicaCount: 2})
+					versions = append(versions, version)
+				}
+				c.await(3*time.Minute, "a replica of each version", func() error {
+					for _, e := range versions {
+						s, err := c.cl.VersionStatus(c.t.Context(), "g", "i", e.name)
+						c.check(err)
+						if !slices.ContainsFunc(s.Regions[1].Replicas, func(r v1.Replica) bool { return r.State == "Completed" }) {
+							return fmt.Errorf("%s: %+v", e.name, s.Regions[1])
+						}
+					}
+					return nil
+				})
+			})
 		})
 	}
 }

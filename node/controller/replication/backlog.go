@@ -17,6 +17,9 @@ type backlog struct {
 	targets map[gallery.DiskID]bool
 	// steps has the disks of the versions that an alias would name on its way, with the versions that it is moving to.
 	steps map[gallery.DiskID][]*gallery.ImageVersion
+	// fixes has the steps that are worth installing: those published after that version, and the best one if the alias names
+	// nothing yet.
+	fixes map[gallery.DiskID]bool
 }
 
 func newBacklog(v *state.View, region gallery.RegionName) *backlog {
@@ -25,6 +28,7 @@ func newBacklog(v *state.View, region gallery.RegionName) *backlog {
 		region:  region,
 		seen:    map[gallery.ImageRef]bool{},
 		targets: map[gallery.DiskID]bool{},
+		fixes:   map[gallery.DiskID]bool{},
 		steps:   map[gallery.DiskID][]*gallery.ImageVersion{},
 	}
 }
@@ -46,6 +50,12 @@ func (b *backlog) rank(r *gallery.Replica) int {
 func (b *backlog) isRelease(r *gallery.Replica) bool {
 	b.load(r.Key.Disk)
 	return b.targets[r.Key.Disk]
+}
+
+// isFix reports whether the replica's disk is in b.fixes.
+func (b *backlog) isFix(r *gallery.Replica) bool {
+	b.load(r.Key.Disk)
+	return b.fixes[r.Key.Disk]
 }
 
 // newerReleases returns the replicas that r should wait for. If it arrived first, the hosts that follow an alias would
@@ -100,6 +110,7 @@ func (b *backlog) load(disk gallery.DiskID) {
 // addAlias takes the versions that an alias prefers, best first, and the one that it names in the region.
 func (b *backlog) addAlias(candidates []*gallery.ImageVersion, current *gallery.ImageVersion) {
 	var target *gallery.ImageVersion
+	unserved := current == nil
 	for _, row := range candidates {
 		if row == nil {
 			continue
@@ -116,9 +127,13 @@ func (b *backlog) addAlias(candidates []*gallery.ImageVersion, current *gallery.
 		for _, d := range row.Disks {
 			if row == target {
 				b.targets[d.Disk] = true
-			} else {
-				b.steps[d.Disk] = append(b.steps[d.Disk], target)
+				continue
+			}
+			b.steps[d.Disk] = append(b.steps[d.Disk], target)
+			if unserved || row.Created.After(target.Created) {
+				b.fixes[d.Disk] = true
 			}
 		}
+		unserved = unserved && row == target
 	}
 }

@@ -16,6 +16,9 @@ const (
 	handoffDelay = 3 * time.Second
 	// blockedHandoffDelay is how long it leaves a replica that it probably cannot copy to an idle node.
 	blockedHandoffDelay = 10 * time.Second
+	// maxFollowers is how many replicas on a link may be found to wait for shared data before the search for an unrelated one
+	// ends. Each completion can make them need a new measurement.
+	maxFollowers = 4
 )
 
 // situation is the input of decide.
@@ -23,14 +26,16 @@ type situation struct {
 	demands      []*demand
 	maxJobs      int   // that fit into the node's memory
 	inboundLimit bool  // one bandwidth limit covers all links from other regions
+	packsWanted  bool  // some work waits for the pool of packs
 	otherNodes   []int // the number of leases of each other live node of the region
 }
 
 // decision is the output of decide. Each waiting replica is in either start or waits, in the order of the queue.
 type decision struct {
-	start []*demand
-	stop  map[gallery.ReplicaKey]error
-	waits []wait
+	start   []*demand
+	stop    map[gallery.ReplicaKey]error
+	waits   []wait
+	measure []*demand // whose missing data would change the decision, the most urgent first
 }
 
 // decide chooses the jobs that this node starts and stops, and says why the other replicas wait. It is a pure function.
@@ -42,6 +47,7 @@ func decide(s situation) decision {
 		byKey:       make(map[gallery.ReplicaKey]*demand, len(s.demands)),
 		firstOfDisk: map[gallery.DiskID]*demand{},
 		queued:      map[gallery.RegionName]int{},
+		followers:   map[gallery.RegionName]int{},
 	}
 	queue := slices.SortedFunc(slices.Values(s.demands), compareUrgency)
 	for _, r := range queue {
@@ -58,6 +64,8 @@ func decide(s situation) decision {
 			p.ahead = append(p.ahead, r)
 		}
 	}
+	p.dropHangingWrites(queue)
+	p.listMeasurements()
 	return p.decision
 }
 
@@ -92,9 +100,14 @@ type planner struct {
 	byKey       map[gallery.ReplicaKey]*demand
 	firstOfDisk map[gallery.DiskID]*demand // the one replica that fetches the disk from other regions
 	jobs        []*demand                  // of this node, after the decisions so far
-	ahead       []*demand                  // the visited replicas that have a job on any node
+	ahead       []*demand                  // the visited replicas that have a job on any node, or keep a slot while they are measured
 	queued      map[gallery.RegionName]int // the visited replicas that wait for a slot, by link
+	followers   map[gallery.RegionName]int // and those that wait for shared data
+	questions   []question
 }
+
+// question is a pair of replicas whose missing data decides whether the first must wait for the second.
+type question struct{ r, other *demand }
 
 func (p *planner) index(r *demand) {
 	p.byKey[r.key] = r
@@ -116,13 +129,14 @@ func (p *planner) visitRunning(r *demand) {
 	case p.stop[r.key] != nil:
 	case r.finishing:
 		p.ahead = append(p.ahead, r)
-	case r.blocked() && r.idle >= stallTime && (r.handOver || p.isProbed(r)):
+	case r.blocked() && (r.idle >= stallTime || r.storeDown && r.storeIdle >= stallTime) && (r.handOver || p.isProbed(r)):
 		p.stopJob(r, errStalled)
 	case p.givesWay(r) != noWait, !p.hasSlot(r) && slices.ContainsFunc(p.ahead, startsOnItsLink):
 		p.stopJob(r, errPreempted)
-	case p.lacksSpace(r) && slices.ContainsFunc(p.start, r.sharesSpaceWith):
+	case p.lacksSpace(r) && slices.ContainsFunc(p.start, r.sharesSpaceWith), p.containsSmallRelease(r):
 		p.stopJob(r, errPreempted)
 	default:
+		p.askAboutSharedData(r)
 		p.ahead = append(p.ahead, r)
 	}
 }
@@ -136,12 +150,25 @@ func (p *planner) visitWaiting(r *demand) {
 	if why == noWait && p.leavesToOthers(r) {
 		why = waitOtherNode
 	}
+	if why == noWait {
+		why = p.askAboutSharedData(r)
+	}
+	switch why {
+	case waitMeasurement:
+		p.ahead = append(p.ahead, r)
+	case waitSlot, waitMemory:
+		for _, other := range p.ahead {
+			if other.phase != elsewhere && (why == waitMemory || r.competesWith(other)) {
+				p.askAboutSize(r, other)
+			}
+		}
+	}
 	if why != noWait {
 		p.addWait(r, why)
 		return
 	}
 
-	if victim != nil && victim.stalled() {
+	if victim != nil && (victim.stalled() || victim.hangs()) {
 		p.stopJob(victim, errStalled)
 	} else if victim != nil {
 		p.stopJob(victim, errPreempted)
@@ -149,6 +176,83 @@ func (p *planner) visitWaiting(r *demand) {
 	p.start = append(p.start, r)
 	p.jobs = append(p.jobs, r)
 	p.ahead = append(p.ahead, r)
+}
+
+// containsSmallRelease reports whether a job would fetch the data of a release again that does not wait for it.
+func (p *planner) containsSmallRelease(r *demand) bool {
+	for _, other := range p.jobs {
+		if r.manyTries || !other.outruns(r) || other.stalled() || !other.worthWaitingFor() {
+			continue
+		}
+		if r.follows(other) {
+			return true
+		}
+		if r.undecidedAbout(other) {
+			p.questions = append(p.questions, question{r, other})
+		}
+	}
+	return false
+}
+
+// askAboutSize requests the measurements that could let r pass another replica.
+func (p *planner) askAboutSize(r, other *demand) {
+	if r.mayOutrun(other) {
+		p.questions = append(p.questions, question{r, other})
+	}
+}
+
+// askAboutSharedData requests the measurements that show whether r follows a more urgent job. It returns why r should not
+// start meanwhile.
+func (p *planner) askAboutSharedData(r *demand) waitReason {
+	why := noWait
+	for _, other := range p.ahead {
+		if other.stalled() || !other.worthWaitingFor() || !r.undecidedAbout(other) {
+			continue
+		}
+		if r.phase == waiting && p.followers[r.bestLink()] >= maxFollowers {
+			p.askAboutSize(r, other)
+			why = waitSlot
+			continue
+		}
+		p.questions = append(p.questions, question{r, other})
+		why = waitMeasurement
+	}
+	return why
+}
+
+// listMeasurements orders the requested measurements. The latest release is first, or it would wait until those of a
+// whole backfill have been measured.
+func (p *planner) listMeasurements() {
+	slices.SortStableFunc(p.questions, func(a, b question) int {
+		awaitedA, awaitedB := a.r.release || a.r.fix, b.r.release || b.r.fix
+		if awaitedA && awaitedB {
+			return cmp.Or(cmp.Compare(b.r.rank, a.r.rank), b.r.wanted.Compare(a.r.wanted))
+		}
+		return trueFirst(awaitedA, awaitedB)
+	})
+	listed := map[*demand]bool{}
+	for _, q := range p.questions {
+		for _, r := range []*demand{q.r, q.other} {
+			if r.measurable() && !listed[r] {
+				listed[r] = true
+				p.measure = append(p.measure, r)
+			}
+		}
+	}
+}
+
+// dropHangingWrites gives up the unsaved data of jobs whose store does not take it, if it keeps other work from going on:
+// a job for another store lacks the memory, or another node could take over the lease.
+func (p *planner) dropHangingWrites(queue []*demand) {
+	for _, r := range queue {
+		if !r.holdsPacks || r.storeIdle < stallTime {
+			continue
+		}
+		starves := func(j *demand) bool { return j.starved() && !j.sameStore(r) }
+		if r.phase == stopping && r.storeDown || r.hangs() && p.packsWanted && slices.ContainsFunc(p.jobs, starves) {
+			p.stop[r.key] = errStoreHangs
+		}
+	}
 }
 
 // obstacle returns why a replica cannot start, however much memory is free.
@@ -167,7 +271,11 @@ func (p *planner) obstacle(r *demand) waitReason {
 	}
 	for _, key := range r.after {
 		newer := p.byKey[key]
-		if newer != nil && newer.worthWaitingFor() && (!newer.stalled() || r.ownLinks(newer) == 0) {
+		if newer == nil || !newer.worthWaitingFor() || r.outruns(newer) {
+			continue
+		}
+		if !newer.stalled() || r.ownLinks(newer) == 0 {
+			p.askAboutSize(r, newer)
 			return waitNewerRelease
 		}
 	}
@@ -198,7 +306,7 @@ func (p *planner) lacksSpace(r *demand) bool {
 func (p *planner) isProbed(r *demand) bool {
 	return p.countAhead(func(other *demand) bool {
 		if r.storeDown {
-			return other.build.target.Store == r.build.target.Store
+			return r.sameStore(other)
 		}
 		return other.linksDown && other.competesWith(r)
 	}) > 0
@@ -217,7 +325,8 @@ func (p *planner) givesWay(r *demand) waitReason {
 		}
 	}
 	// Senders divide an inbound limit equally, whatever the priorities of their transfers.
-	if p.countAhead(func(other *demand) bool { return other.rank > r.rank && sameLimit(other) && !other.stalled() }) >= linkSlots {
+	goesFirst := func(other *demand) bool { return other.rank > r.rank && sameLimit(other) && r.queuesBehind(other) }
+	if p.countAhead(goesFirst) >= linkSlots {
 		return waitPriority
 	}
 	return noWait
@@ -225,11 +334,12 @@ func (p *planner) givesWay(r *demand) waitReason {
 
 // hasSlot reports whether the more urgent jobs leave a slot on any link of r.
 func (p *planner) hasSlot(r *demand) bool {
-	return len(r.links) == 0 || slices.ContainsFunc(r.slotLinks(), func(link gallery.RegionName) bool { return p.taken(link) < linkSlots })
+	free := func(link gallery.RegionName) bool { return p.taken(r, link) < linkSlots }
+	return len(r.links) == 0 || slices.ContainsFunc(r.slotLinks(), free)
 }
 
-func (p *planner) taken(link gallery.RegionName) int {
-	return p.countAhead(func(other *demand) bool { return other.uses(link) && !other.stalled() })
+func (p *planner) taken(r *demand, link gallery.RegionName) int {
+	return p.countAhead(func(other *demand) bool { return other.uses(link) && r.queuesBehind(other) })
 }
 
 // countAhead counts among the visited jobs of this node.
@@ -264,12 +374,18 @@ func (p *planner) findRoom(r *demand) (victim *demand, why waitReason) {
 		return nil, waitMemory
 	}
 
-	// An idle link gets its first job before another link keeps its second.
+	// An idle link gets its first job before another link keeps its second, and likewise an idle store beside a slow one.
 	idleLink := p.isAloneOnALink(r)
+	idleStore := !slices.ContainsFunc(p.jobs, r.sameStore)
+	yields := func(j *demand) bool {
+		secondOfLink := idleLink && !p.isAloneOnALink(j)
+		secondOfStore := idleStore && j.storeBound && count(p.jobs, j.sameStore) > 1
+		return j.rank == r.rank && !j.manyTries && (secondOfLink || secondOfStore || r.outruns(j))
+	}
 	victim = cmp.Or(
 		p.leastUrgent((*demand).stalled),
-		p.leastUrgent(func(j *demand) bool { return j.rank < r.rank }),
-		p.leastUrgent(func(j *demand) bool { return idleLink && j.rank == r.rank && !j.manyTries && !p.isAloneOnALink(j) }),
+		p.leastUrgent(func(j *demand) bool { return j.rank < r.rank || j.hangs() && !j.sameStore(r) }),
+		p.leastUrgent(func(j *demand) bool { return yields(j) && !j.outruns(r) }),
 	)
 	if victim == nil {
 		return nil, waitMemory
@@ -287,7 +403,7 @@ func (p *planner) isAloneOnALink(r *demand) bool {
 // leastUrgent returns the last matching job that may be stopped, or nil.
 func (p *planner) leastUrgent(match func(*demand) bool) (last *demand) {
 	for _, j := range p.jobs {
-		if !j.finishing && match(j) && (last == nil || compareUrgency(j, last) > 0) {
+		if (!j.finishing || j.hangs()) && match(j) && (last == nil || compareUrgency(j, last) > 0) {
 			last = j
 		}
 	}
@@ -319,13 +435,14 @@ func (p *planner) stopJob(r *demand, why error) {
 }
 
 func (p *planner) addWait(r *demand, why waitReason) {
-	w := wait{key: r.key, reason: why}
-	if len(r.links) > 0 {
-		w.link = r.links[0]
-	}
-	if why == waitSlot {
-		w.behind = p.taken(w.link) + p.queued[w.link]
+	w := wait{key: r.key, reason: why, link: r.bestLink()}
+	switch why {
+	case waitSlot:
+		w.behind = p.taken(r, w.link) + p.followers[w.link] + p.queued[w.link]
+		w.slowStore = p.countAhead(func(other *demand) bool { return other.storeBound && r.sameStore(other) }) > 0
 		p.queued[w.link]++
+	case waitSharedData:
+		p.followers[w.link]++
 	}
 	p.waits = append(p.waits, w)
 }

@@ -32,12 +32,32 @@ var traits = map[string]func(*demand){
 	"offered":   func(r *demand) { r.offered = time.Minute },
 	"evicted":   func(r *demand) { r.evicted = true },
 	"retried":   func(r *demand) { r.manyTries = true },
-	"twin":      func(r *demand) { r.build = build{series: []series{{}}, stored: 1 << 30} },
-	"big":       func(r *demand) { r.needs, r.space = 60, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
-	"tiny":      func(r *demand) { r.needs, r.space = 40, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
-	"bucket":    func(r *demand) { r.needs = 60 },
-	"slot2":     func(r *demand) { r.key.Slot = 2 },
-	"older":     func(r *demand) { r.after = []gallery.ReplicaKey{{Disk: "a", Region: "here"}} },
+	"fix":       func(r *demand) { r.fix = true },
+	"twin":      lacks(0, 64),
+	"cousin":    lacks(62, 64), // shares 3% with a twin
+	"part":      lacks(0, 8),
+	"alien":     lacks(100, 64),
+	"small":     lacks(200, 1),
+	"unknown":   func(r *demand) { r.size, r.most = 64<<20, 64<<20 },
+	"begun":     func(r *demand) { r.missing.bytes, r.least = 32<<20, 32<<20 },
+	"failed":    func(r *demand) { r.unmeasurable = true },
+	"store2":    func(r *demand) { r.target.Store = "2" },
+	"writes": func(r *demand) {
+		r.phase, r.storeBound, r.storeIdle, r.holdsPacks = running, true, dependencyTimeout, true
+	},
+	"frozen":  func(r *demand) { r.phase, r.storeBound, r.storeIdle, r.holdsPacks = running, true, storeTimeout, true },
+	"starves": func(r *demand) { r.phase, r.storeBound, r.storeIdle = running, true, storeTimeout },
+	"big":     func(r *demand) { r.needs, r.space = 60, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
+	"tiny":    func(r *demand) { r.needs, r.space = 40, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
+	"bucket":  func(r *demand) { r.needs = 60 },
+	"slot2":   func(r *demand) { r.key.Slot = 2 },
+	"older":   func(r *demand) { r.after = []gallery.ReplicaKey{{Disk: "a", Region: "here"}} },
+}
+
+// lacks gives a demand some consecutive chunks of 1 MiB as its missing data.
+func lacks(first, count int) func(*demand) {
+	e := estimateOf(first, count, 1<<20)
+	return func(r *demand) { r.missing, r.size, r.least, r.most = e, e.bytes, e.bytes, e.bytes }
 }
 
 // parseDemands reads "DISK LINK+LINK TRAIT..., ...", oldest first.
@@ -59,7 +79,7 @@ func parseDemands(text string) (out []*demand) {
 func describeDecision(d decision) string {
 	var out []string
 	for key, why := range d.stop {
-		out = append(out, map[error]string{errStalled: "evict ", errPreempted: "stop "}[why]+string(key.Disk))
+		out = append(out, map[error]string{errStalled: "evict ", errPreempted: "stop ", errStoreHangs: "drop "}[why]+string(key.Disk))
 	}
 	slices.Sort(out)
 	for _, r := range d.start {
@@ -68,6 +88,9 @@ func describeDecision(d decision) string {
 	for _, w := range d.waits {
 		out = append(out, string(w.key.Disk)+": "+w.describe().Note)
 	}
+	for _, r := range d.measure {
+		out = append(out, "measure "+string(r.key.Disk))
+	}
 	return strings.Join(out, "; ")
 }
 
@@ -75,11 +98,14 @@ func TestDecide(t *testing.T) {
 	const (
 		memory    = ": other transfers use all of the node's buffers"
 		shared    = ": after another build that shares its data"
+		checking  = ": checking whether another build shares its data"
+		behind    = ": behind 2 transfers from w"
 		withdrawn = ": revoked or deleted, so other transfers go first"
 		left      = ": left to another node of the region"
 		first     = ": after the region's first replica, to copy it locally"
 	)
 	usual, small, limited := situation{}, situation{maxJobs: 2}, situation{inboundLimit: true}
+	contended := situation{packsWanted: true}
 	idleNode, busyNode := situation{otherNodes: []int{0}}, situation{otherNodes: []int{2}}
 	for _, c := range []struct {
 		name          string
@@ -141,6 +167,43 @@ func TestDecide(t *testing.T) {
 		{"one with a further link does", usual, "a s twin runs, b s+w twin", "b" + shared},
 		{"unless it is a release", usual, "a s twin runs, b s+w twin release", "start b"},
 
+		{"unrelated builds run together", usual, "a w twin runs, b w alien", "start b"},
+		{"as do those that share little", usual, "a w twin runs, b w cousin", "start b"},
+		{"or go to different repositories", usual, "a w twin runs, b w twin store2", "start b"},
+		{"a lone build is not measured", usual, "a w unknown", "start a"},
+		{"a second one is, and keeps its slot", usual, "a w unknown runs, b w unknown, c w unknown",
+			"b" + checking + "; c" + behind + "; measure b; measure a"},
+		{"a failed measurement holds nothing back", usual, "a w twin runs, b w unknown failed", "start b"},
+		{"a backfill is not measured to its end", usual, "a w twin runs, b w twin, c w twin, d w twin, e w twin, f w unknown",
+			"b" + shared + "; c" + shared + "; d" + shared + "; e" + shared + "; f: behind 5 transfers from w"},
+
+		{"a small release needs no slot", usual, "a w twin runs, b w alien runs, c w small release", "start c"},
+		{"nor the end of a measurement", usual, "a w unknown begun runs, b w unknown begun runs, c w small release",
+			"start c; measure b; measure a"},
+		{"it takes memory", small, "a w twin runs, b w alien runs, c w small release", "stop b; start c"},
+		{"and does not give it back", small, "a w twin runs, c w small release runs, b s alien release", "stop a; start b"},
+		{"it does not pass a priority", usual, "a w twin runs high, b w alien runs high, c w small release", "c" + behind},
+		{"a release that is not small queues", usual, "a w small runs, b w twin runs, c w alien release", "c" + behind},
+		{"the latest release is measured first", usual, "a w twin runs, b w alien runs, c w unknown release, d w unknown release",
+			"c" + behind + "; d: behind 3 transfers from w; measure d; measure c"},
+		{"until it has proved large", usual, "a w twin runs, b w alien runs, c w unknown begun release", "c" + behind},
+		{"a release passes a build that contains it", usual, "a w twin runs, b w part release", "start b"},
+		{"which then waits for it", usual, "a w twin runs, b w part release runs", "stop a"},
+		{"a fix passes a larger newer release", usual, "a w twin runs, b w small older fix", "start b"},
+		{"once it is measured", usual, "a w twin runs, b w unknown older fix", "b: after a newer release; measure b"},
+		{"a superseded version does not", usual, "a w twin runs, b w small older", "b: after a newer release"},
+
+		{"a slow store evicts nothing", small, "a w writes, b w writes, c w", "c" + behind + ", limited by the target store"},
+		{"it leaves the link to another store", usual, "a w writes, b w writes, c w store2", "start c"},
+		{"and the memory of its second job", small, "a w writes, b w writes, c w store2", "stop b; start c"},
+		{"it keeps its packs", contended, "a w writes, b w starves store2", ""},
+		{"unless it hangs", contended, "a w frozen, b w starves store2", "drop a"},
+		{"and they are needed elsewhere", contended, "a w frozen, b w starves", ""},
+		{"a hanging store gives up a commit", small, "a w finishes frozen, b s runs store2, c s store2", "evict a; start c"},
+		{"and holds back no second replica", usual, "a w frozen, a w slot2 store2", "start a"},
+		{"a dead store passes the lease on", idleNode, "a w writes nostore handover", "evict a"},
+		{"without saving the data", idleNode, "a w writes stops nostore", "drop a"},
+
 		{"an older release waits", usual, "a s runs, b w older", "b: after a newer release"},
 		{"but not for a stalled link", usual, "a s stalls, b w older", "start b"},
 		{"nor for a dead one", usual, "a s down, b w older", "start b; start a"},
@@ -172,10 +235,10 @@ func TestDecisionsSettle(t *testing.T) {
 		for i := range 1 + random.IntN(9) {
 			phase := ""
 			if i < s.maxJobs {
-				phase = pick("", "runs", "runs", "stalls", "hangs")
+				phase = pick("", "runs", "runs", "stalls", "hangs", "writes")
 			}
 			items = append(items, fmt.Sprintln(i, pick("w", "s", "n", "w+s", "s+n", "here", "x down"), phase,
-				pick("", "", "high", "low", "withdrawn"), pick("", "twin"), pick("", "release")))
+				pick("", "", "high", "low", "withdrawn"), pick("", "twin", "part", "alien", "small"), pick("", "release"), pick("", "store2")))
 		}
 		s.demands = parseDemands(strings.Join(items, ","))
 		epoch := uint64(0)
@@ -188,6 +251,7 @@ func TestDecisionsSettle(t *testing.T) {
 			for _, r := range s.demands {
 				if why := d.stop[r.key]; why != nil {
 					r.phase, r.idle, r.epoch, r.evicted = waiting, 0, 0, why == errStalled
+					r.storeBound, r.storeIdle, r.holdsPacks = false, 0, false
 				}
 			}
 			for _, r := range d.start {
@@ -200,25 +264,6 @@ func TestDecisionsSettle(t *testing.T) {
 			if len(d.start)+len(d.stop) == 0 {
 				break
 			}
-		}
-	}
-}
-
-func TestWhichBuildsShareData(t *testing.T) {
-	for name, c := range map[string]struct {
-		change func(*build)
-		want   bool
-	}{
-		"a rebuild":          {func(*build) {}, true},
-		"much smaller":       {func(b *build) { b.stored /= 10 }, false},
-		"another LUN":        {func(b *build) { b.series = []series{{lun: 1}} }, false},
-		"another repository": {func(b *build) { b.target.Domain = "other" }, false},
-	} {
-		a := build{series: []series{{}}, stored: 1 << 30}
-		b := a
-		c.change(&b)
-		if a.sharesDataWith(b) != c.want || b.sharesDataWith(a) != c.want {
-			t.Errorf("%s: want %v", name, c.want)
 		}
 	}
 }

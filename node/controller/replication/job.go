@@ -39,27 +39,35 @@ type job struct {
 	l       *Loop
 	row     *gallery.Replica
 	cancel  context.CancelCauseFunc
-	rank    atomic.Int64 // the replica's current demand.rank
-	stopped error        // why; guarded by l.mu
-	probed  time.Time    // when its links were last tested; guarded by l.mu
+	writes  context.Context    // of its uploads, which outlive the job's context so that it keeps its data
+	discard context.CancelFunc // ends writes
+	rank    atomic.Int64       // the replica's current demand.rank
+	stopped error              // why; guarded by l.mu
+	probed  time.Time          // when its links were last tested; guarded by l.mu
 
 	startedBlocked bool // its links or its store were down
 	overtakes      bool // it was started although a newer release is incomplete
 	extra          bool // it prefers spare memory
 	spaceGranted   bool // decide knew how much space it needs
 
+	nodes *replicate.Peeked // from a measurement; may be nil
+	tally *tally            // counts the missing data for the scheduler; may be nil
+
 	mayUseDeltas bool // set before the transfer starts
 
 	mu              sync.Mutex
 	claim           uint64    // lease epoch; 0 until it is granted
 	repositoryEpoch uint64    // when the lease was granted
-	advanced        time.Time // when it got its lease, or last made progress
+	advanced        time.Time // when it got its lease, or last received or compared data
 	done            int64     // the bytes that it had compared and received by then
 	last            gallery.Progress
 	copiedLocally   int64 // the part of last.Sent that came from this region
 	savedByDeltas   int64
 	source          string
 	tracked         *status.Transfer
+	writer          *repository.Writer
+	objects         int64     // that the writer had completed at the last step
+	wrote           time.Time // the step at which that number last rose
 }
 
 func (j *job) epoch() uint64 {
@@ -164,6 +172,10 @@ const peekGrace = time.Second
 // The caller must call take exactly once. It waits at most the given time, stops the download and returns what has
 // arrived.
 func (j *job) peek(ctx context.Context, disk *gallery.Disk, sources []replicate.Source) (take func(wait time.Duration) *replicate.Peeked) {
+	if nodes := j.nodes; nodes != nil {
+		j.nodes = nil
+		return func(time.Duration) *replicate.Peeked { return nodes }
+	}
 	o := j.l.o
 	ctx, cancel := context.WithCancel(peer.WithClass(ctx, j.class))
 	done := make(chan *replicate.Peeked, 1)
@@ -199,12 +211,21 @@ func identity(disk *gallery.Disk) replicate.Identity {
 // copy transfers the disk and commits the replica.
 func (j *job) copy(
 	ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, sources []replicate.Source, peeked *replicate.Peeked,
-) error {
+) (err error) {
 	o := j.l.o
 	key, err := o.Repos.DataKey(ctx, disk.Domain)
 	if err != nil {
 		return err
 	}
+
+	tracked := o.Live.Begin(status.Key{Disk: string(disk.ID), Slot: j.row.Key.Slot})
+	defer tracked.End()
+	j.mu.Lock()
+	j.tracked = tracked
+	j.mu.Unlock()
+	// Except while it downloads, the job waits for its store.
+	tracked.Store.Begin()
+	defer tracked.Store.End()
 
 	v := o.State.View()
 	row := v.Repository(g.Replica.Repository())
@@ -214,8 +235,7 @@ func (j *job) copy(
 	}
 	defer view.Release()
 
-	// The writer outlives ctx, so that received data can be flushed after a pause.
-	w, err := view.NewWriter(context.WithoutCancel(ctx), repository.WriterOptions{
+	w, err := view.NewWriter(j.writes, repository.WriterOptions{
 		Epoch:       g.Replica.Claim.Epoch,
 		View:        view.Sound,
 		Pool:        o.Pool,
@@ -227,6 +247,10 @@ func (j *job) copy(
 		return err
 	}
 	defer w.Close()
+	defer func() { j.saveData(w, err) }()
+	j.mu.Lock()
+	j.writer = w
+	j.mu.Unlock()
 
 	adopt := g.Replica.Claim.Predecessors
 	var skip func(string) bool
@@ -239,8 +263,6 @@ func (j *job) copy(
 		return fmt.Errorf("adopt earlier packs: %w", err)
 	}
 
-	j.tracked = o.Live.Begin(status.Key{Disk: string(disk.ID), Slot: j.row.Key.Slot})
-	defer j.tracked.End()
 	ctx = peer.WithArrivals(ctx, func(bytes int) {
 		j.tracked.Received(bytes)
 		j.advance()
@@ -265,7 +287,6 @@ func (j *job) copy(
 		sources = now // the state now includes every earlier lease
 	}
 
-	target := replicate.NewTarget(view.Sound, w)
 	transfer := replicate.Options{
 		Disk:      identity(disk),
 		Peeked:    peeked,
@@ -284,11 +305,7 @@ func (j *job) copy(
 		Progress:  j.updateProgress,
 		Stall:     func() time.Duration { return usualStall + o.Limits.ExtraStallTimeout() },
 	}
-	if err := j.checkSpace(peer.WithClass(ctx, j.class), disk, target, transfer); err != nil {
-		return err
-	}
-	if err := replicate.Run(peer.WithClass(ctx, j.class), target, transfer); err != nil {
-		j.flushIfSuspended(ctx, w)
+	if err := j.download(peer.WithClass(ctx, j.class), disk, replicate.NewTarget(view.Sound, w), transfer); err != nil {
 		return err
 	}
 
@@ -309,6 +326,21 @@ func (j *job) copy(
 	})
 }
 
+// download adds the missing data to the target. Only during this call can the job wait for its source.
+func (j *job) download(ctx context.Context, disk *gallery.Disk, target replicate.Target, transfer replicate.Options) error {
+	j.tracked.Store.End()
+	defer j.tracked.Store.Begin()
+	target = meteredTarget{target, &j.tracked.Store}
+	if j.tally != nil {
+		transfer.Missing = j.tally.add
+		transfer.Compared = j.tally.finish
+	}
+	if err := j.checkSpace(ctx, disk, target, &transfer); err != nil {
+		return err
+	}
+	return replicate.Run(ctx, target, transfer)
+}
+
 // swarmOrder returns this region's position among the swarm's peers (replicate.Options.Order), which is the epoch of
 // its lease. It returns 0, for no order, if the cluster version does not support bounded swarms.
 func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
@@ -316,21 +348,6 @@ func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
 		return 0
 	}
 	return claim.Epoch
-}
-
-// flushTimeout limits the flush of a suspended job, which writes at most one pack per stream.
-const flushTimeout = 20 * time.Second
-
-// flushIfSuspended makes the data of a paused, preempted or stalled job durable, so that the next lease can adopt it.
-func (j *job) flushIfSuspended(ctx context.Context, w *repository.Writer) {
-	if why := context.Cause(ctx); !errors.Is(why, errPaused) && !errors.Is(why, errPreempted) && !errors.Is(why, errStalled) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
-	defer cancel()
-	if err := w.Flush(ctx); err != nil {
-		j.l.o.Log.Warn("suspended replication discarded unsaved data", "replica", j.row.Key, "error", err)
-	}
 }
 
 // usualStall is how long a source may send nothing if no bandwidth limit applies.

@@ -81,13 +81,22 @@ type Loop struct {
 	wake     schedule.Trigger
 	jobCount atomic.Int64 // len(jobs), for transfers, which must not wait for a step
 
-	mu        sync.Mutex
-	jobs      map[gallery.ReplicaKey]*job
-	histories map[gallery.ReplicaKey]*history
+	measurementPool *buffer.Pool
+
+	mu           sync.Mutex
+	jobs         map[gallery.ReplicaKey]*job
+	histories    map[gallery.ReplicaKey]*history
+	measurements map[gallery.ReplicaKey]*measurement
 }
 
 func New(o Options) *Loop {
-	return &Loop{o: o, wake: schedule.NewTrigger(), jobs: map[gallery.ReplicaKey]*job{}}
+	return &Loop{
+		o:               o,
+		wake:            schedule.NewTrigger(),
+		measurementPool: buffer.New(maxMeasurements * measurementBytes),
+		jobs:            map[gallery.ReplicaKey]*job{},
+		measurements:    map[gallery.ReplicaKey]*measurement{},
+	}
 }
 
 // Run works until ctx ends. It then releases its leases, so that another node of the region can take over immediately.

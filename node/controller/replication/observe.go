@@ -9,6 +9,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/waitmeter"
 	"loggia/node/links"
 	"loggia/node/status"
 )
@@ -37,12 +38,13 @@ type history struct {
 // observer collects the input of one decision from the cluster state, the table of links and the jobs. Loop.mu is held.
 type observer struct {
 	*Loop
-	v       *state.View
-	now     time.Time
-	next    time.Time // when the decision can change without an event
-	backlog *backlog
-	others  []gallery.NodeID // the region's other live nodes
-	reached map[gallery.RegionName]bool
+	v         *state.View
+	now       time.Time
+	next      time.Time // when the decision can change without an event
+	backlog   *backlog
+	others    []gallery.NodeID // the region's other live nodes
+	reached   map[gallery.RegionName]bool
+	storeIdle map[gallery.StoreID]time.Duration // for which jobs have waited for each store, and it has completed nothing
 }
 
 // observe returns the input of decide, and when it must be collected again at the latest.
@@ -51,6 +53,8 @@ func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
 	o.backlog = newBacklog(v, l.o.Region)
 	o.reached = map[gallery.RegionName]bool{}
 	s := situation{maxJobs: maxJobs(l.o.Pool), inboundLimit: slices.ContainsFunc(v.Limits(), l.limitsAllLinks)}
+	s.packsWanted = l.o.Pool.Contended()
+	o.storeIdle = l.storeIdleTimes()
 	for _, n := range v.Nodes(l.o.Region) {
 		if n.ID != l.o.Self && n.Seat != gallery.SeatWitness && l.o.Nodes.Alive(n.ID) {
 			o.others = append(o.others, n.ID)
@@ -81,6 +85,9 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r := &demand{key: row.Key, wanted: row.Wanted, tieBreak: o.tieBreaker(row), storeDown: o.o.Repos.Down(row.Store) != nil}
 	if store := o.v.Store(row.Store); store != nil && store.State == gallery.StoreOK && o.o.Repos.Unwritable(row.Store) {
 		r.storeDown = true // another node can write to it
+	}
+	if o.jobs[row.Key] == nil && row.Claim == nil && o.storeIdle[row.Store] >= storeTimeout {
+		r.storeDown = true // nothing should wait for a replica that would only join the hanging jobs
 	}
 	complete := status.CompleteReplicas(o.v, row.Key.Disk, o.o.Region)
 	r.links, r.linksDown = o.links(complete)
@@ -115,9 +122,48 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 
 	r.rank = o.backlog.rank(row)
 	r.release = o.backlog.isRelease(row)
-	r.build = buildOf(o.v, row)
-	o.describeSpace(r, row, h)
+	r.fix = o.backlog.isFix(row)
+	r.target = row.Repository()
+	var stored int64
+	if disk := o.v.Disk(row.Key.Disk); disk != nil {
+		stored = disk.Stored
+	}
+	o.describeMissing(r, row, stored)
+	o.describeSpace(r, row, h, stored)
 	return r
+}
+
+// describeMissing fills in how much data a replica lacks, given the stored size of its disk.
+func (o *observer) describeMissing(r *demand, row *gallery.Replica, stored int64) {
+	if m := o.measurements[row.Key]; m != nil {
+		r.missing = m.missing
+		r.unmeasurable = m.retryAt.After(o.now)
+		if r.unmeasurable {
+			earliest(&o.next, m.retryAt)
+		}
+	}
+	r.size = stored
+	if r.missing.whole {
+		r.size = r.missing.bytes
+	}
+
+	progress := row.Progress
+	var undurable int64
+	if j := o.jobs[row.Key]; j != nil {
+		progress, undurable = j.unsaved()
+	} else if r.phase == waiting && progress.Total > 0 && len(row.Tried) == 0 {
+		progress = gallery.Progress{} // of a replica that was lost since
+	}
+	r.most = max(0, r.size-progress.Sent)
+	if progress.Total > 0 {
+		r.most = min(r.most, progress.Left)
+	}
+	r.least = r.most
+	if !r.missing.done {
+		r.least = min(r.most, max(0, r.missing.bytes-progress.Sent))
+	}
+	r.least += undurable
+	r.most += undurable
 }
 
 func (o *observer) describeJob(r *demand, j *job) {
@@ -132,8 +178,15 @@ func (o *observer) describeJob(r *demand, j *job) {
 	defer j.mu.Unlock()
 	r.epoch = cmp.Or(j.claim, math.MaxUint64)
 	r.finishing = j.last.Total > 0 && j.last.Left == 0
+	var store waitmeter.Reading
+	if j.tracked != nil {
+		store = j.tracked.Store.Read()
+	}
+	r.storeBound = store.Mostly
+	r.storeIdle = min(store.Current, o.storeIdle[j.row.Store])
+	r.holdsPacks = store.Waiting && j.writer != nil && j.writer.Undurable() > 0
 	if !j.advanced.IsZero() {
-		r.idle = time.Since(j.advanced)
+		r.idle = min(time.Since(j.advanced), time.Since(store.Ended))
 	}
 	if r.idle >= stallTime {
 		earliest(&o.next, o.now.Add(stallTime/2))
@@ -142,7 +195,7 @@ func (o *observer) describeJob(r *demand, j *job) {
 	earliest(&o.next, o.now.Add(stallTime-r.idle))
 	if j.last.Sent > 0 { // data is arriving, whatever the table says
 		r.linksDown = false
-		r.storeDown = false
+		r.storeDown = r.storeDown && r.storeIdle >= stallTime
 	}
 }
 
@@ -221,23 +274,6 @@ func (o *observer) othersMayReach(region gallery.RegionName) bool {
 			return o.o.Nodes.Alive(to.ID) && o.o.Links.Link(from, to.ID).State != links.Down
 		})
 	})
-}
-
-func buildOf(v *state.View, row *gallery.Replica) build {
-	b := build{target: row.Repository()}
-	disk := v.Disk(row.Key.Disk)
-	if disk == nil {
-		return b
-	}
-	b.stored = disk.Stored
-	for _, version := range v.VersionsOfDisk(disk.ID) {
-		for _, d := range version.Disks {
-			if s := (series{version.Ref.ImageRef, d.LUN}); d.Disk == disk.ID && !slices.Contains(b.series, s) {
-				b.series = append(b.series, s)
-			}
-		}
-	}
-	return b
 }
 
 // tieBreaker orders replicas differently on each node, so that the nodes do not all compete for the same one.

@@ -323,7 +323,7 @@ func (n *sourceNode) Fetch(ctx context.Context, want []chunk.ID, fn func(frames 
 	if n.repair {
 		return n.f.Peers.RepairFrames(ctx, n.id, n.disk, n.f.Scratch, want, fn)
 	}
-	return n.f.Peers.Frames(ctx, n.id, n.disk, n.f.Scratch, want, fn)
+	return n.f.Peers.Frames(ctx, n.id, n.disk, n.f.requestPool(ctx), want, fn)
 }
 
 // SendsDeltas implements replicate.DeltaSource. Links within a region are too fast for deltas.

@@ -35,7 +35,7 @@ func withOverhead(bytes int64) int64 { return bytes + bytes/100 }
 
 // checkSpace fails with blobstore.ErrFull if the missing data does not fit into the store. Finding that data delays the
 // first download, so it is skipped if all disks that the store is receiving would fit in full.
-func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replicate.Target, transfer replicate.Options) error {
+func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replicate.Target, transfer *replicate.Options) error {
 	o := j.l.o
 	v := o.State.View()
 	if s := v.Store(j.row.Store); s != nil && len(s.Nodes) > 1 && s.Kind == gallery.KindFilesystem {
@@ -44,10 +44,12 @@ func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replica
 	if o.Repos.Capacity(j.row.Store).Fits(withOverhead(disk.Stored) + incoming(v, j.row)) {
 		return nil
 	}
-	missing, err := replicate.MissingBytes(ctx, target, transfer)
+	missing, err := replicate.MissingBytes(ctx, target, *transfer)
 	if err != nil {
 		return err
 	}
+	transfer.Missing = nil // it has been told everything
+	transfer.Compared = nil
 	need := spaceNeed{withOverhead(missing), j.row.Store, v.Repository(j.row.Repository()).Changed}
 	j.l.mu.Lock()
 	if h := j.l.histories[j.row.Key]; h != nil {
@@ -83,8 +85,8 @@ func unwritten(stored int64, p gallery.Progress, savedByDeltas int64) int64 {
 	return withOverhead(p.Left + min(p.Sent+savedByDeltas, bufferedBytes))
 }
 
-// describeSpace fills in what a replica needs of its store. r.build must be set.
-func (o *observer) describeSpace(r *demand, row *gallery.Replica, h *history) {
+// describeSpace fills in what a replica needs of its store, given the stored size of its disk.
+func (o *observer) describeSpace(r *demand, row *gallery.Replica, h *history, stored int64) {
 	r.space = o.o.Repos.Capacity(row.Store)
 	r.measured = h.need.bytes > 0 && h.need.store == row.Store
 	switch j := o.jobs[row.Key]; r.phase {
@@ -94,11 +96,11 @@ func (o *observer) describeSpace(r *demand, row *gallery.Replica, h *history) {
 			earliest(&o.next, o.now.Add(spacePollInterval))
 		}
 	case elsewhere:
-		r.needs = unwritten(r.build.stored, row.Progress, 0)
+		r.needs = unwritten(stored, row.Progress, 0)
 	default:
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		r.needs = unwritten(r.build.stored, j.last, j.savedByDeltas)
+		r.needs = unwritten(stored, j.last, j.savedByDeltas)
 		if r.measured {
 			r.needs = min(r.needs, h.need.bytes)
 		}

@@ -13,13 +13,14 @@ import (
 	"loggia/transfer/pace"
 )
 
-// Reasons for stopping a job that are not failures. The next lease adopts the data that was already stored.
+// Reasons for stopping a job that are not failures. The next lease adopts the data that it has stored.
 var (
-	errPaused    = errors.New("replication was paused")
-	errUnwanted  = errors.New("the replica is no longer needed")
-	errRelocated = errors.New("the replica was placed on another store")
-	errPreempted = errors.New("preempted by a more urgent replication")
-	errStalled   = errors.New("it made no progress")
+	errPaused     = errors.New("replication was paused")
+	errUnwanted   = errors.New("the replica is no longer needed")
+	errRelocated  = errors.New("the replica was placed on another store")
+	errPreempted  = errors.New("preempted by a more urgent replication")
+	errStalled    = errors.New("it made no progress")
+	errStoreHangs = errors.New("its store does not complete writes")
 )
 
 const (
@@ -46,21 +47,23 @@ func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) ti
 	for _, j := range l.jobs {
 		l.stopIfOutdated(v, j)
 	}
+	l.updateMeasurements(v)
 	now := l.o.Clock.Now()
 	s, next := l.observe(v, now)
 	d := decide(s)
 
 	for key, why := range d.stop {
 		l.jobs[key].stop(why)
-		if why == errStalled {
+		if why == errStalled || why == errStoreHangs {
 			l.histories[key].evictedUntil = now.Add(evictionTime)
 		}
 	}
 	// The pools are sized for the jobs of one link, and a job whose store hangs cannot return its packs.
-	stalls := slices.ContainsFunc(s.demands, func(r *demand) bool { return r.idle >= stallTime })
+	stalls := slices.ContainsFunc(s.demands, func(r *demand) bool { return r.idle >= stallTime || r.storeBound })
 	for _, r := range d.start {
 		l.start(ctx, v, r, stalls || len(l.jobs) >= linkSlots, work)
 	}
+	l.measure(ctx, d.measure, work)
 	for _, r := range s.demands {
 		if r.phase != running {
 			continue
@@ -122,21 +125,34 @@ func (l *Loop) stopIfOutdated(v *state.View, j *job) {
 
 // start starts a job, which prefers spare memory if it is extra. l.mu is held.
 func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, work *sync.WaitGroup) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	j := &job{l: l, row: v.Replica(r.key), cancel: cancel, startedBlocked: r.blocked(), overtakes: len(r.after) > 0}
-	j.rank.Store(int64(r.rank))
+	j := &job{l: l, row: v.Replica(r.key), startedBlocked: r.blocked(), overtakes: len(r.after) > 0, extra: extra}
 	if extra {
-		j.extra = true
 		ctx = buffer.WithExtra(ctx)
 	}
+	j.writes, j.discard = context.WithCancel(context.WithoutCancel(ctx))
+	ignoreShutdown := context.AfterFunc(ctx, func() { time.AfterFunc(shutdownFlushTimeout, j.discard) })
+	ctx, j.cancel = context.WithCancelCause(ctx)
+	j.rank.Store(int64(r.rank))
 	j.spaceGranted = r.measured
+
+	m := l.measurementOf(r)
+	m.stop()
+	j.nodes, m.nodes = m.nodes, nil
+	// A job that adopts packs does not count them as missing, but other builds cannot find them in the repository yet.
+	if !m.missing.done && len(j.row.Epochs()) == 0 {
+		j.tally = newTally(l.Poke)
+		m.tally = j.tally
+	}
+
 	old := l.histories[r.key]
 	l.histories[r.key] = &history{linksDown: r.linksDown, reindexUntil: old.reindexUntil, need: old.need}
 	l.jobs[r.key] = j
 	l.jobCount.Add(1)
 	work.Go(func() {
 		defer l.end(j)
-		defer cancel(nil)
+		defer ignoreShutdown()
+		defer j.discard()
+		defer j.cancel(nil)
 		j.run(ctx)
 	})
 }
@@ -144,18 +160,27 @@ func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, 
 func (l *Loop) end(j *job) {
 	l.mu.Lock()
 	delete(l.jobs, j.row.Key)
+	if m := l.measurements[j.row.Key]; m != nil && m.tally == j.tally {
+		m.stop()
+	}
 	l.jobCount.Add(-1)
 	l.mu.Unlock()
 	l.Poke()
 }
 
-// stop ends the job; l.mu is held.
+// stop ends the job, which first saves its data if that can be of use. l.mu is held.
 func (j *job) stop(why error) {
 	if j.stopped == nil {
 		j.stopped = why
 		j.cancel(why)
 	}
+	switch why {
+	case errUnwanted, errRelocated, errSuperseded, errStoreHangs:
+		j.discard()
+	}
 }
 
 // class returns the bandwidth priority of the job's requests.
-func (j *job) class() pace.Class { return pace.Class(max(0, j.rank.Load())) }
+func (j *job) class() pace.Class { return classOf(int(j.rank.Load())) }
+
+func classOf(rank int) pace.Class { return pace.Class(max(0, rank)) }

@@ -20,6 +20,7 @@ const (
 	waitReindex
 	waitFirstReplica
 	waitNewerRelease
+	waitMeasurement
 	waitSharedData
 	waitWithdrawn
 	waitPriority
@@ -28,10 +29,11 @@ const (
 
 // wait is a replica that does not start.
 type wait struct {
-	key    gallery.ReplicaKey
-	reason waitReason
-	link   gallery.RegionName // its best source, if it has any
-	behind int                // for waitSlot: the running and waiting replicas before it on that link
+	key       gallery.ReplicaKey
+	reason    waitReason
+	link      gallery.RegionName // its best source, if it has any
+	behind    int                // for waitSlot: the running and waiting replicas before it on that link
+	slowStore bool               // for waitSlot: the jobs before it wait for its store
 }
 
 // describe returns the wait as status shows it. It names no other version, which may be another tenant's.
@@ -45,6 +47,9 @@ func (w wait) describe() status.Wait {
 	switch w.reason {
 	case waitSlot:
 		out.Note = "behind " + printable.Count(w.behind, "transfer") + from
+		if w.slowStore {
+			out.Note += ", " + status.NoteSlowStore
+		}
 	case waitMemory:
 		out.Note = "other transfers use all of the node's buffers"
 	case waitSource:
@@ -68,6 +73,8 @@ func (w wait) describe() status.Wait {
 		out.Note = "after the region's first replica, to copy it locally"
 	case waitNewerRelease:
 		out.Note = "after a newer release"
+	case waitMeasurement:
+		out.Note = "checking whether another build shares its data"
 	case waitSharedData:
 		out.Note = "after another build that shares its data"
 	case waitWithdrawn:
