@@ -24,6 +24,9 @@ func (n *Node) newHistoryGuard() *history.Guard {
 		Timeout: n.dialTimeout(),
 		Now:     n.world.Now,
 		Log:     n.logger("history"),
+
+		Former:     n.id.Former,
+		RestoredAt: n.restoredAt(),
 	})
 }
 
@@ -46,14 +49,20 @@ func (n *Node) afterHistoryCheck(loop func(context.Context) error) func(context.
 	}
 }
 
-// heldState reports a node that holds its requests.
+// heldState reports a node whose state is outdated, and a second cluster that a recovery or restore has created.
 type heldState struct{ n *Node }
 
 // Problems implements health.Source.
-func (h heldState) Problems() []v1.Problem {
-	err := h.n.history.Held()
-	if err == nil {
-		return nil
+func (h heldState) Problems() (out []v1.Problem) {
+	if split := h.n.history.Split(); split != nil {
+		kind := health.SplitCluster
+		if split.Restored {
+			kind = health.RestoredCopy
+		}
+		out = append(out, kind.New(v1.Problem{Subject: "cluster", Detail: split.Detail, Advice: split.Advice}))
 	}
-	return []v1.Problem{h.n.problem(health.OutdatedState, err.Error(), "Point clients at another node meanwhile.")}
+	if err := h.n.history.Outdated(); err != nil {
+		out = append(out, h.n.problem(health.OutdatedState, err.Error(), "Point clients at another node meanwhile."))
+	}
+	return out
 }

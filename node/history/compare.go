@@ -15,6 +15,7 @@ const (
 	behind                  // this node lacks it, and may only have to catch up
 	outdated                // this node's history has lost it
 	foreign                 // it belongs to a copy that has left this node's history
+	beside                  // it belongs to a recovered or restored cluster to which this one does not give way
 )
 
 // standpoint is what a node knows about itself when it judges another state.
@@ -23,6 +24,8 @@ type standpoint struct {
 	// timeThen is the time of the node's own state at the other state's index, or zero if the node does not remember it.
 	timeThen     time.Time
 	started, now time.Time // of this process
+	uptime       spans
+	removed      []gallery.NodeID
 	// confirmed means that the node has passed a read barrier since it learned of the other state. It then has every
 	// entry that its own cluster had committed.
 	confirmed bool
@@ -50,30 +53,34 @@ func (s standpoint) judgePeer(other stamp) verdict {
 }
 
 // judgeHead judges the state from which a catalog was written. Its writer may be long gone, so it counts as a copy only
-// if this node's history was running beside it. Otherwise users have relied on the writer in this node's absence.
+// if this node's history has removed it, or was running beside it. Otherwise users have relied on the writer in this
+// node's absence.
 func (s standpoint) judgeHead(other stamp) verdict {
+	forked := other.Generation > s.Generation || s.marksDiffer(other) || s.timesDiffer(other)
 	switch {
 	case other.Generation < s.Generation: // the takeover compares such entries with the state
 		return included
+	case forked && slices.Contains(s.removed, other.Node):
+		return foreign
 	case other.Generation > s.Generation:
-		if other.Node != s.Node { // a restore drill may have written it
+		if s.confirmed && other.Node != s.Node { // the rule for recoveries and restores applies when the nodes meet
 			return foreign
-		}
-		if !s.confirmed {
-			return behind
 		}
 	case !s.marksDiffer(other) && s.timesDiffer(other):
 		return outdated
+	case s.marksDiffer(other) && s.idledWhileBranching(other):
 	default:
 		if v := s.judgePeer(other); v != foreign {
 			return v
 		}
 	}
 	switch {
+	case other.Generation == s.Generation && s.ranAt(other.Time):
+		return foreign
+	case !s.confirmed: // the node may be about to receive a recovery, the writer's removal, or entries from that time
+		return behind
 	case s.ranAt(other.Time):
 		return foreign
-	case !s.confirmed && other.Time.After(s.Time): // the entries that this node lacks may show that its cluster ran
-		return behind
 	}
 	return outdated
 }
@@ -150,6 +157,12 @@ func (s standpoint) isOriginal(other stamp) bool {
 	return s.started.Before(theirs.Began) || !own.Began.IsZero() && own.Began.Before(theirs.Began)
 }
 
+// idledWhileBranching reports whether this history had a leader, and only wrote nothing, when the other one left it.
+func (s standpoint) idledWhileBranching(other stamp) bool {
+	own, theirs := s.branches(other)
+	return own.Index == theirs.Index && s.uptime.cover(theirs.Began)
+}
+
 // maxSkew is how far another node's time may be ahead before this node distrusts its own clock.
 const maxSkew = 30 * time.Second
 
@@ -158,6 +171,20 @@ func (s standpoint) ranAt(t time.Time) bool {
 	if s.started.Before(t) {
 		return t.Before(s.now.Add(maxSkew))
 	}
+	return s.uptime.cover(t) || s.ledAt(t)
+}
+
+// quorumRanAt reports whether this node's cluster had a leader at a time of the system clock. The marks have cluster time,
+// which can be wrong for hours, so they count only where the record of uptime does not reach.
+func (s standpoint) quorumRanAt(t time.Time) bool {
+	if s.uptime.reachBackTo(t) {
+		return s.uptime.cover(t)
+	}
+	return !t.IsZero() && s.ledAt(t)
+}
+
+// ledAt reports whether one leader has written entries both before and after a time.
+func (s stamp) ledAt(t time.Time) bool {
 	between := func(m gallery.HistoryMark) bool { return m.Time.Before(t) && m.Began.After(t) }
 	return !t.After(s.Time) && !slices.ContainsFunc(s.Marks, between)
 }

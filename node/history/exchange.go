@@ -33,6 +33,10 @@ type request struct {
 	// Head is the stamp of a catalog that the sender's history lacks, and Witness describes that catalog.
 	Head    *stamp `json:"head,omitempty"`
 	Witness string `json:"witness,omitempty"`
+
+	// Address is the sender's. A receiver of another generation asks there in turn. Release 0.9.0 does not send it.
+	Address   string     `json:"address,omitempty"`
+	Successor *successor `json:"successor,omitempty"`
 }
 
 type response struct {
@@ -42,6 +46,11 @@ type response struct {
 	Leader  bool  `json:"leader,omitempty"`  // a quorum has confirmed the state
 	// Resumed is when the responder's cluster began to run after its last recovery, at the latest.
 	Resumed time.Time `json:"resumed,omitzero"`
+
+	// Release 0.9.0 sends none of these three.
+	Uptime     spans       `json:"uptime,omitempty"`
+	Successor  *successor  `json:"successor,omitempty"`
+	Assessment *assessment `json:"assessment,omitempty"` // of the request's Successor, if that has a later generation
 
 	// The result of dialing back: Unique if the sender has responded, or the address of another process with its id.
 	Unique bool   `json:"unique,omitempty"`
@@ -104,10 +113,10 @@ func (c Client) ask(ctx context.Context, address string, r request) (response, e
 }
 
 // HasLeader reports whether a node responds at an address, and a quorum confirms its state. Release 0.8.0 and earlier
-// ones do not know the request, which gives an error.
+// ones do not know the request, which gives an error. An empty id stands for any node.
 func (c Client) HasLeader(ctx context.Context, id gallery.NodeID, address string) (bool, error) {
 	r, err := c.ask(ctx, address, request{Leader: true})
-	return r.State.Node == id && r.Leader, err
+	return (id == "" || r.State.Node == id) && r.Leader, err
 }
 
 // Serve responds to one exchange. It implements port.Options.ServeHistory. A node that is fenced does not respond.
@@ -120,7 +129,7 @@ func (g *Guard) Serve(ctx context.Context, conn *tls.Conn) {
 	stopped := g.stopped != nil
 	own := g.nonces[r.Nonce]
 	g.mu.Unlock()
-	if stopped {
+	if stopped || g.wouldFenceRival(ctx, r) {
 		return
 	}
 	out := g.respond(ctx, r)
@@ -128,9 +137,33 @@ func (g *Guard) Serve(ctx context.Context, conn *tls.Conn) {
 	_ = send(conn, g.o.Secret, "response", out) // the client treats a missing response as no proof
 }
 
+// wouldFenceRival reports whether the sender runs release 0.9.0, and belongs to an original cluster that must continue. That
+// release gives way to every successor that responds.
+func (g *Guard) wouldFenceRival(ctx context.Context, r request) bool {
+	earlier := r.Generation != 0 && r.Generation < g.generation()
+	if !earlier || r.Address != "" || g.o.State.View().Node(r.Node) != nil {
+		return false
+	}
+	g.awaitContacts(ctx, g.formerAddresses())
+	return g.hasContinuingRival()
+}
+
 func (g *Guard) respond(ctx context.Context, r request) response {
+	generation := g.generation()
+	fromSuccessor := r.Successor != nil && r.Generation > generation && generation != 0
+	out := response{Leader: (r.Leader || fromSuccessor) && g.reads.Confirm(ctx), Uptime: g.currentUptime()}
 	v := g.o.State.View()
-	out := response{State: stampOf(g.o.Self, v, stampedMarks), Leader: r.Leader && g.reads.Confirm(ctx)}
+	out.State = stampOf(g.o.Self, v, stampedMarks)
+	out.Successor = g.successorOf(v)
+	if r.Address != "" && r.Generation != generation && v.Node(g.o.Self) != nil {
+		g.askInTurn(r.Address, fromSuccessor)
+	}
+	if fromSuccessor {
+		invited := g.wasInvited(r.Address)
+		g.mu.Lock()
+		out.Assessment = new(g.assessLocked(r.Successor, invited))
+		g.mu.Unlock()
+	}
 	cluster := v.Cluster()
 	sender := v.Node(r.Node)
 	switch {
@@ -139,10 +172,7 @@ func (g *Guard) respond(ctx context.Context, r request) response {
 		// A recovered state does not list a node as removed if that node had joined after it.
 		lost := r.Generation != 0 && r.Generation < cluster.Generation
 		out.Removed = (lost || slices.Contains(cluster.Removed, r.Node)) && g.outOfRaft(r.Node)
-		out.Resumed = g.started
-		if i := slices.IndexFunc(cluster.Marks, func(m gallery.HistoryMark) bool { return m.Index >= cluster.Generation }); i >= 0 {
-			out.Resumed = cluster.Marks[i].Began
-		}
+		out.Resumed = g.resumedAt(cluster)
 	case r.Head != nil:
 		g.add(&evidence{source: source{kind: fromRelay, name: string(r.Node)}, stamp: *r.Head, witness: r.Witness, proof: true})
 	case r.DialBack && r.Node != g.o.Self:

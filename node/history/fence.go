@@ -72,6 +72,7 @@ func (g *Guard) findRecovered(ctx context.Context, l *Lapse) *evidence {
 			r, err := g.o.ask(ctx, address, request{Generation: l.Generation})
 			if err == nil && r.State.Node == id && r.State.Generation > l.Generation {
 				found = peerEvidence(address, r.State)
+				found.successor = &successor{State: r.State} // without a time, so this node gives way
 			}
 			results <- found
 		}()
@@ -85,17 +86,15 @@ func (g *Guard) findRecovered(ctx context.Context, l *Lapse) *evidence {
 }
 
 func (g *Guard) stopCopy(original string) {
-	g.stop(fmt.Errorf("node %s is already running at %s, so this data directory is a copy. %s Nothing was deleted",
-		g.o.Self, original, joinAdvice))
-}
-
-func (g *Guard) stopRemoved(informant string) {
-	g.stop(fmt.Errorf("this node was removed from the cluster, as the node at %s confirms. %s Nothing was deleted", informant, joinAdvice))
-}
-
-func (g *Guard) stop(reason error) {
+	reason := fmt.Errorf("node %s is already running at %s, so this data directory is a copy. %s Nothing was deleted",
+		g.o.Self, original, joinAdvice)
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.stopLocked(reason, nil, nil)
+}
+
+func (g *Guard) stopRemovedLocked(informant string) {
+	reason := fmt.Errorf("this node was removed from the cluster, as the node at %s confirms. %s Nothing was deleted", informant, joinAdvice)
 	g.stopLocked(reason, nil, nil)
 }
 
@@ -103,7 +102,7 @@ func (g *Guard) stopOutdatedLocked(e *evidence, shared uint64) {
 	advice := fmt.Sprintf("run `loggia operator recover --data %s --hold-downloads` on one stopped node, and then "+
 		"`loggia operator takeover`", filepath.Dir(g.o.Dir))
 	for _, other := range g.evidence {
-		if other.kind == fromPeer && other.verdict != included && other.verdict != foreign && other.Index >= e.Index {
+		if other.kind == fromPeer && (other.verdict == behind || other.verdict == outdated) && other.Index >= e.Index {
 			advice = fmt.Sprintf("continue from %s, which has the changes: run `loggia members remove %s` there if it has a leader, "+
 				"and otherwise stop it and run `loggia operator recover --lost %[2]s` on its data directory", other.witness, g.o.Self)
 		}

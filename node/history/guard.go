@@ -6,6 +6,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"loggia/cluster/consensus"
@@ -31,6 +33,10 @@ const (
 	catchUpWait   = 3 * time.Second
 	pollInterval  = 20 * time.Millisecond
 	retryInterval = time.Second
+	// A hold becomes a problem after leaderWait without a leader, and after catchUpLimit with one. After a node's restart,
+	// the leader's backoff alone can delay its entries by 10 seconds.
+	leaderWait   = 15 * time.Second
+	catchUpLimit = time.Minute
 )
 
 // State is the node's state machine. *machine.Machine implements it.
@@ -64,6 +70,10 @@ type Options struct {
 	Timeout time.Duration // of a dial to an address that may be silent
 	Now     func() time.Time
 	Log     *slog.Logger
+
+	// Former has the addresses of the members in the backup, if the cluster was restored with the generation RestoredAt.
+	Former     []string
+	RestoredAt uint64
 }
 
 // Guard owns the decision for one node. It is safe for concurrent use.
@@ -82,14 +92,20 @@ type Guard struct {
 	resumed  uint64        // the index of the state that the node has read from its disk
 	checked  chan struct{} // closed when Start returns
 
+	uptime    uptime
+	record    atomic.Pointer[recoveryRecord] // never nil
+	recording sync.Mutex                     // serializes changes of record
+
 	mu        sync.Mutex
 	stopped   error
 	evidence  map[source]*evidence
 	unread    map[string]bool // the stores whose catalogs the node has not tried to read yet
 	readUntil time.Time       // requests wait for those until then
 	contacts  map[string]*contact
-	nonces    map[string]bool // of this process's running requests
-	unique    bool            // a peer has found this process at the node's address
+	invited   map[string]bool  // the addresses that the node knows only because a successor has dialed it
+	rivals    map[string]rival // by address
+	nonces    map[string]bool  // of this process's running requests
+	unique    bool             // a peer has found this process at the node's address
 }
 
 // source says where a piece of evidence comes from: an object in a store, or the node at an address.
@@ -98,24 +114,35 @@ type source struct {
 	name, object string
 }
 
+func (s source) compare(other source) int { return cmp.Compare(s.name, other.name) }
+
 type sourceKind int
 
 const (
-	fromPeer     sourceKind = iota // a member's own state
-	fromRestored                   // the state of a restored cluster that has the address of a member
-	fromStore                      // the head of a catalog
-	fromRelay                      // the head of a catalog that another member has read
+	fromPeer  sourceKind = iota // a node's own state
+	fromStore                   // the head of a catalog
+	fromRelay                   // the head of a catalog that another member has read
 )
 
-// evidence is a state that another process has had. Only verdict and relayed change, under Guard.mu.
+// evidence is a state that another process has had. The fields from seen on change under Guard.mu.
 type evidence struct {
 	source
 	stamp
 	witness string // for messages, as the subject of a sentence
 	proof   bool   // it is signed
-	seen    time.Time
-	verdict verdict // final, unless it is behind
-	relayed time.Time
+	uptime  spans  // of a member
+
+	// These fields are set only for a peer with a later generation.
+	successor *successor
+	removed   bool // it does not count this node as a member
+	invited   bool // see Guard.invited
+
+	seen       time.Time
+	verdict    verdict // unless it is behind, it is final within the node's generation
+	judgedIn   uint64  // that generation
+	confirmed  bool    // a read barrier has not brought the node up to it
+	assessment assessment
+	relayed    time.Time
 }
 
 // New returns a guard. The node calls Start once its Raft log is open, and Close in any case.
@@ -129,8 +156,12 @@ func New(o Options) *Guard {
 		evidence: map[source]*evidence{},
 		unread:   map[string]bool{},
 		contacts: map[string]*contact{},
+		invited:  map[string]bool{},
+		rivals:   map[string]rival{},
 		nonces:   map[string]bool{},
 	}
+	g.uptime.add(readSigned[spans](o.Secret, o.Dir, uptimeFile), g.started)
+	g.record.Store(new(o.readRecovery(o.Dir)))
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	return g
 }
@@ -157,8 +188,14 @@ func (g *Guard) Start(ctx context.Context, raft Raft, reads Reads) error {
 		}
 		g.readUntil = time.Now().Add(storeWait)
 	}
+	for _, e := range g.openLocked() {
+		if e.awaitsFence() && g.wasDownAsVoter(e) {
+			g.stopRemovedLocked(e.name)
+		}
+	}
 	g.spawnLocked(g.resolve)
-	g.spawnLocked(g.askWithoutLeader)
+	g.spawnLocked(g.askPeriodically)
+	g.spawnLocked(g.recordUptime)
 	return g.stopped
 }
 
@@ -181,19 +218,25 @@ func (g *Guard) add(e *evidence) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	e.seen = time.Now()
-	if old := g.evidence[e.source]; old != nil && old.verdict == behind {
+	e.verdict = behind
+	old := g.evidence[e.source]
+	g.evidence[e.source] = e
+	if g.judgeLocked(e, false) != behind {
+		return
+	}
+	if old != nil && old.verdict == behind {
 		e.seen = old.seen
 	}
-	e.verdict = behind
-	g.evidence[e.source] = e
-	if g.judgeLocked(e, false) == behind {
-		g.wake.Poke()
-	}
+	g.wake.Poke()
 }
 
 func (g *Guard) standpoint(other stamp, confirmed bool) standpoint {
 	v := g.o.State.View()
 	s := standpoint{stamp: stampOf(g.o.Self, v, gallery.MaxHistoryMarks), started: g.started, now: g.o.Now(), confirmed: confirmed}
+	s.uptime = g.currentUptime()
+	if c := v.Cluster(); c != nil {
+		s.removed = c.Removed
+	}
 	if other.Index <= s.Index {
 		s.timeThen, _ = g.o.State.TimeAt(other.Index)
 	}
@@ -202,11 +245,19 @@ func (g *Guard) standpoint(other stamp, confirmed bool) standpoint {
 
 // judgeLocked brings the verdict on a piece of evidence up to date, and stops the node if that is proof of a newer history.
 func (g *Guard) judgeLocked(e *evidence, confirmed bool) verdict {
-	if e.verdict != behind {
+	if e.verdict != behind && e.judgedIn == g.generation() {
 		return e.verdict
 	}
+	if e.verdict != behind {
+		e.seen = time.Now()
+	}
 	s := g.standpoint(e.stamp, confirmed)
+	e.judgedIn = s.Generation
+	e.confirmed = e.confirmed || confirmed
 	e.verdict = g.judge(s, e)
+	if e.verdict == included {
+		g.uptime.add(e.uptime, s.now)
+	}
 	if e.verdict != outdated {
 		return e.verdict
 	}
@@ -236,15 +287,13 @@ func (g *Guard) judge(s standpoint, e *evidence) verdict {
 		return s.judgeHead(e.stamp)
 	case e.Generation < s.Generation:
 		return included
-	case e.kind == fromRestored:
-		if s.confirmed && s.ranAt(e.Time) { // this cluster was not lost, so the other one is a drill
-			return foreign
+	case e.Generation > s.Generation:
+		if e.assessment = g.assessLocked(e.successor, e.invited); e.assessment.Continues {
+			return beside
 		}
 		return behind
 	case g.o.State.View().Node(e.Node) == nil:
 		return foreign
-	case e.Generation > s.Generation:
-		return behind
 	case len(g.voters()) > 1:
 		// Which of two different entries of one term is right is for the majority to say, when it compares state hashes.
 		s.timeThen = time.Time{}
@@ -255,7 +304,7 @@ func (g *Guard) judge(s standpoint, e *evidence) verdict {
 // supersededLocked reports whether a member has been recovered. That member is about to replace this node's state.
 func (g *Guard) supersededLocked() bool {
 	for _, e := range g.evidence {
-		if e.kind == fromPeer && e.verdict == behind && e.Generation > g.generation() {
+		if e.verdict == behind && e.successor != nil && !e.removed && e.Generation > g.generation() {
 			return true
 		}
 	}
@@ -311,24 +360,50 @@ var (
 		"Keep it running until `loggia operator raft list-peers` no longer lists it there")
 )
 
-// hold returns why the node must not serve now, or nil. brief means that this is likely to end in a moment.
-func (g *Guard) hold() (brief bool, reason error) {
+// holdLevel says how far a hold has gone.
+type holdLevel int
+
+const (
+	delaying holdLevel = iota // it is likely to end in a moment, so requests wait
+	refusing                  // the node may be catching up, or a Split explains the hold
+	lasting                   // the node's state is outdated
+)
+
+// hold returns why the node must not serve now, or nil.
+func (g *Guard) hold() (holdLevel, error) {
 	if g.hasLeft() {
-		return false, errRemoved
+		return lasting, errRemoved
 	}
+	heldBy := g.recordOf(g.generation()).HeldBy
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	open := slices.DeleteFunc(g.openLocked(), func(e *evidence) bool { return !g.holds(e) })
 	switch {
 	case g.stopped != nil:
-		return false, g.stopped
+		return lasting, g.stopped
+	case heldBy != nil:
+		return refusing, heldBy.holdReason()
 	case len(open) > 0:
 		e := slices.MinFunc(open, func(a, b *evidence) int { return a.seen.Compare(b.seen) })
-		return time.Since(e.seen) < catchUpWait, e.holdReason()
+		return g.levelOf(e), e.holdReason()
 	case len(g.unread) > 0 && time.Now().Before(g.readUntil):
-		return true, errUnread
+		return delaying, errUnread
 	}
-	return false, nil
+	return delaying, nil
+}
+
+func (g *Guard) levelOf(e *evidence) holdLevel {
+	limit := leaderWait
+	if _, _, known := g.raft.Leader(); known {
+		limit = catchUpLimit
+	}
+	switch age := time.Since(e.seen); {
+	case age < catchUpWait:
+		return delaying
+	case e.confirmed, e.removed, age >= limit:
+		return lasting
+	}
+	return refusing
 }
 
 // holds reports whether the node must not serve while it lags behind a piece of evidence. Members are routinely ahead of
@@ -343,7 +418,11 @@ func (g *Guard) holds(e *evidence) bool {
 func (s stamp) position() consensus.Position { return consensus.Position{Index: s.Index, Term: s.Term} }
 
 func (e *evidence) holdReason() error {
-	if e.kind == fromRestored {
+	if e.removed && e.successor.Node != "" {
+		return fmt.Errorf("this node holds downloads and writes, because a recovery has removed it, as %s confirms. It continues if "+
+			"it reaches a quorum that was running during that recovery. %s", e.witness, joinAdvice)
+	}
+	if e.removed {
 		return fmt.Errorf("this node holds downloads and writes, because %s belongs to a restored cluster that has replaced it. %s "+
 			"If that cluster is a drill, stop it and restart this node", e.witness, joinAdvice)
 	}
@@ -368,7 +447,15 @@ func (g *Guard) outOfRaft(id gallery.NodeID) bool {
 
 // Held returns why the node refuses requests, or nil.
 func (g *Guard) Held() error {
-	if brief, reason := g.hold(); !brief {
+	if level, reason := g.hold(); level >= refusing {
+		return reason
+	}
+	return nil
+}
+
+// Outdated is like Held, but returns nil while the node may just be catching up, and for a hold that Split reports.
+func (g *Guard) Outdated() error {
+	if level, reason := g.hold(); level == lasting {
 		return reason
 	}
 	return nil
@@ -377,11 +464,11 @@ func (g *Guard) Held() error {
 // Admit returns nil if the node may serve a request, and otherwise gallery.ErrUnavailable. It waits out a brief hold.
 func (g *Guard) Admit(ctx context.Context) error {
 	for {
-		brief, reason := g.hold()
+		level, reason := g.hold()
 		if reason == nil {
 			return nil
 		}
-		if !brief || backoff.Sleep(ctx, pollInterval) != nil {
+		if level >= refusing || backoff.Sleep(ctx, pollInterval) != nil {
 			return &gallery.Error{Kind: gallery.ErrUnavailable, Message: reason.Error()}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 )
@@ -41,7 +42,10 @@ func (g *Guard) contact(address string, since time.Time) *contact {
 	}
 	c := &contact{began: time.Now(), done: make(chan struct{}), responded: last != nil && last.responded}
 	g.contacts[address] = c
-	r := request{Generation: g.generation(), Nonce: rand.Text(), DialBack: !g.unique && !c.responded}
+	v := g.o.State.View()
+	r := request{Generation: g.generation(), Nonce: rand.Text(), DialBack: !g.unique && !c.responded, Address: g.o.Address}
+	r.Successor = g.successorOf(v)
+	r.Leader = r.Successor != nil && !hasAddress(v, address)
 	g.nonces[r.Nonce] = true
 	g.spawnLocked(func() {
 		defer close(c.done)
@@ -61,6 +65,27 @@ func (g *Guard) contact(address string, since time.Time) *contact {
 	return c
 }
 
+// askInTurn has an exchange with a node of another generation that has dialed this one.
+func (g *Guard) askInTurn(address string, isSuccessor bool) {
+	known := hasAddress(g.o.State.View(), address) || slices.Contains(g.o.Seeds, address)
+	g.mu.Lock()
+	if isSuccessor && !known && g.contacts[address] == nil {
+		g.invited[address] = true
+	}
+	g.mu.Unlock()
+	g.contact(address, recently())
+}
+
+func (g *Guard) wasInvited(address string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.invited[address] && !hasAddress(g.o.State.View(), address)
+}
+
+func hasAddress(v *state.View, address string) bool {
+	return slices.ContainsFunc(v.Nodes(""), func(n *gallery.Node) bool { return n.Address == address })
+}
+
 func recently() time.Time { return time.Now().Add(-contactInterval) }
 
 func peerEvidence(address string, s stamp) *evidence {
@@ -73,32 +98,49 @@ func peerEvidence(address string, s stamp) *evidence {
 func (g *Guard) learn(address string, r response) {
 	v := g.o.State.View()
 	self := v.Node(g.o.Self)
-	if self == nil || r.Own || r.State.Generation < v.Cluster().Generation {
+	if self == nil || r.Own {
 		return
 	}
 	ownAddress := func(a string) bool { return a == g.o.Address || a == self.Address }
 	member := v.Node(r.State.Node) != nil
-	recovered := r.State.Generation > v.Cluster().Generation
-	e := peerEvidence(address, r.State)
+	generation := v.Cluster().Generation
+	g.mu.Lock()
+	if r.State.Generation >= generation {
+		delete(g.rivals, address)
+	}
+	g.mu.Unlock()
 
 	switch {
-	case r.State.Node == g.o.Self:
-		if ownAddress(address) {
-			g.stopCopy(address)
+	case r.State.Generation < generation:
+		if own := g.successorOf(v); own != nil {
+			g.learnOfOriginal(address, r, own)
 		}
+	case r.State.Node == g.o.Self && ownAddress(address):
+		g.stopCopy(address)
 	case r.Twin != "" && member && (ownAddress(r.Twin) || r.State.Index > v.Index()): // a lagging peer may know a former address
 		g.stopCopy(r.Twin)
-	case r.Removed && recovered && !member:
-		if slices.ContainsFunc(v.Nodes(""), func(n *gallery.Node) bool { return n.Address == address }) {
-			e.kind = fromRestored
-			e.Time = r.Resumed
-			g.add(e)
+	case r.State.Generation > generation:
+		if member || r.Removed {
+			g.learnOfSuccessor(address, r, member)
 		}
-	case r.Removed && (recovered || g.standpoint(r.State, false).judgePeer(r.State) == behind):
-		g.stopRemoved(address)
+	case r.State.Node == g.o.Self:
+	case r.Removed && g.standpoint(r.State, false).judgePeer(r.State) == behind:
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.stopRemovedLocked(address)
 	case member:
-		g.add(e)
+		g.learnOfMember(address, r)
 	}
+}
+
+// learnOfMember acts on the response of a member with this node's generation.
+func (g *Guard) learnOfMember(address string, r response) {
+	if r.Successor != nil {
+		g.copyRecovery(r.Successor.Recovery)
+	}
+	e := peerEvidence(address, r.State)
+	e.uptime = r.Uptime
+	g.add(e)
 }
 
 func (g *Guard) voters() (ids []gallery.NodeID) {
@@ -125,36 +167,53 @@ func (g *Guard) sample() []string {
 			others = append(others, n.Address)
 		}
 	}
-	mathrand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	return append(voters, others[:min(len(others), sampledNonVoters)]...)
+	return append(voters, pick(others)...)
+}
+
+// pick reorders addresses, and returns up to sampledNonVoters of them.
+func pick(addresses []string) []string {
+	mathrand.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
+	return addresses[:min(len(addresses), sampledNonVoters)]
 }
 
 func (g *Guard) askAtStart(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
-	defer cancel()
 	addresses := append(g.sample(), g.o.Address)
 	if self := g.o.State.View().Node(g.o.Self); self != nil {
 		addresses = append(addresses, self.Address)
 	}
-	var contacts []*contact
-	for _, address := range addresses {
-		contacts = append(contacts, g.contact(address, recently()))
+	if record := g.recordOf(g.generation()); record.NonVoter && record.HeldBy == nil && g.searching() {
+		addresses = append(addresses, g.formerAddresses()...)
 	}
-	for _, c := range contacts {
-		_ = g.wait(ctx, c.done) // a late response still counts
+	g.awaitContacts(ctx, addresses)
+}
+
+// askPeriodically asks the nodes to which this one may open no other connection.
+func (g *Guard) askPeriodically() {
+	for {
+		g.mu.Lock()
+		addresses := g.forgetSilentLocked()
+		g.mu.Unlock()
+		if g.searching() {
+			addresses = append(addresses, g.formerAddresses()...)
+		}
+		for _, address := range addresses {
+			g.contact(address, recently())
+		}
+		if backoff.Sleep(g.ctx, contactInterval/2) != nil {
+			return
+		}
+		g.askWithoutLeader()
 	}
 }
 
-// askWithoutLeader asks the other nodes while this one has no leader, since that is how a removal looks to a node that
-// has missed it. The seeds cover a cluster that has replaced all nodes that this one knows.
+// askWithoutLeader asks the other nodes if this one has no leader, since that is how a removal looks to a node that has
+// missed it. The seeds cover a cluster that has replaced all nodes that this one knows.
 func (g *Guard) askWithoutLeader() {
-	for backoff.Sleep(g.ctx, contactInterval/2) == nil {
-		if _, _, known := g.raft.Leader(); known || g.o.State.View().Node(g.o.Self) == nil {
-			continue
-		}
-		for _, address := range append(g.sample(), g.o.Seeds...) {
-			g.contact(address, recently())
-		}
+	if _, _, known := g.raft.Leader(); known || g.o.State.View().Node(g.o.Self) == nil {
+		return
+	}
+	for _, address := range append(g.sample(), g.o.Seeds...) {
+		g.contact(address, recently())
 	}
 }
 
@@ -234,16 +293,24 @@ func (g *Guard) succeeded(c *contact) bool {
 func (g *Guard) raftRefusal(address string) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	other := g.evidence[source{kind: fromPeer, name: address}]
+	if g.rivals[address].Continues || other != nil && g.judgeLocked(other, false) == beside {
+		return fmt.Errorf("the node at %s follows the leader of another generation of the cluster", address)
+	}
 	for _, e := range g.openLocked() {
-		silent := g.contacts[e.name] != nil && g.contacts[e.name].failed
-		if e.kind != fromPeer || silent || !g.raft.Lacks(e.position()) {
+		if e.kind != fromPeer || g.silentLocked(e.name) || !g.raft.Lacks(e.position()) {
 			continue
 		}
-		if e.name == address || g.isVoter(e.Node) && !g.raft.IsLeader() {
+		votesHere := g.isVoter(e.Node) && !e.removed
+		if e.name == address || votesHere && !g.raft.IsLeader() {
 			return fmt.Errorf("this node's log lacks entry %d, which %s has applied", e.Index, e.witness)
 		}
 	}
 	return g.stopped
+}
+
+func (g *Guard) silentLocked(address string) bool {
+	return g.contacts[address] != nil && g.contacts[address].failed
 }
 
 // AskVoters reports whether a voter has abandoned this node's history. The two then have different states, but it is

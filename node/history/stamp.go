@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -53,13 +55,24 @@ func (s signer) mac(purpose, payload string) string {
 }
 
 // signable lists the values that nodes sign.
-type signable interface{ stamp | request | response }
+type signable interface {
+	stamp | request | response | spans | recoveryRecord
+}
 
 // sign returns one line of text that only verify with the same purpose accepts.
 func sign[T signable](s signer, purpose string, value T) string {
 	plain, _ := json.Marshal(value) // the times of a state are always in JSON's range
 	payload := encoding.EncodeToString(plain)
 	return payload + "." + s.mac(purpose, payload)
+}
+
+// readSigned returns the value in the first line of a file, whose name is the purpose of its signature. The value is zero
+// if the file is missing or damaged.
+func readSigned[T signable](s signer, dir, name string) T {
+	text, _ := os.ReadFile(filepath.Join(dir, name))
+	line, _, _ := strings.Cut(string(text), "\n")
+	value, _ := verify[T](s, name, line)
+	return value
 }
 
 // verify reverses sign. It parses nothing that is not authentic.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"loggia/api/authn"
 	"loggia/cluster/consensus"
@@ -33,6 +34,11 @@ type Survivor struct {
 	m   *machine.Machine
 
 	lapse *history.Lapse // nil unless the node has stopped because its history is outdated
+
+	// previous is the recovery with which the node's generation began, and held is whether the node holds its requests
+	// because the original quorum was running then.
+	previous history.Recovery
+	held     bool
 }
 
 // Open reads the node in dir. The process must run as the directory's owner, so that the node can read what the
@@ -50,7 +56,15 @@ func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Survivor{dir: dir, id: id, log: r, m: m, lapse: history.ReadLapse(dir.Raft())}, nil
+	s := &Survivor{dir: dir, id: id, log: r, m: m, lapse: history.ReadLapse(dir.Raft())}
+	if c := m.View().Cluster(); c != nil {
+		s.previous, s.held = s.client().LastRecovery(dir.Raft(), c.Generation)
+	}
+	return s, nil
+}
+
+func (s *Survivor) client() history.Client {
+	return history.Client{Self: s.id.Node, Secret: s.id.Secret}
 }
 
 func owned(dir string) error {
@@ -80,7 +94,7 @@ func (s *Survivor) Plan(lost []string) (p Plan, err error) {
 			return p, err
 		}
 	}
-	p, err = plan(s.m.View(), s.id.Node, s.servers(), lost, s.lapse != nil)
+	p, err = plan(s.m.View(), s.id.Node, s.servers(), lost, s.lapse != nil || s.held)
 	end := s.log.End()
 	p.Index = end.Index
 	p.Term = end.Term
@@ -150,7 +164,31 @@ func (s *Survivor) Recover(p Plan) error {
 		}
 		steps = append(steps, token.put)
 	}
+	if err := s.client().SaveRecovery(s.dir.Raft(), s.describe(p)); err != nil { // counts only with the new generation
+		return err
+	}
 	return s.restartLog(steps, self.Address)
+}
+
+// describe returns what the nodes need to know of a recovery if the cluster that it replaces turns out to be running.
+func (s *Survivor) describe(p Plan) history.Recovery {
+	r := history.Recovery{Generation: s.generation(), Node: s.id.Node, Time: time.Now().UTC()}
+	for _, m := range p.Members {
+		if m.Fate == Removed && m.Voter {
+			r.Former = append(r.Former, m.Address)
+		}
+		if m.Fate == Leads {
+			r.NonVoter = !m.Voter
+		}
+	}
+	if len(r.Former) == 0 {
+		r.Former = s.previous.Former
+	}
+	// A repeated command gives the node no vote in the original cluster. Only an operator who has seen the hold ends it.
+	if voters(s.servers()) == 1 && !s.held {
+		r.NonVoter = r.NonVoter || s.previous.NonVoter
+	}
+	return r
 }
 
 // hasAdminToken reports whether the token file holds an operator token that the state knows and that does not expire.

@@ -15,20 +15,29 @@ import (
 	"loggia/cluster/port"
 	"loggia/gallery"
 	"loggia/internal/httpclient"
-	"loggia/node/history"
 )
 
 // askTimeout limits the wait for the members of a plan. Lost ones usually stay silent.
 const askTimeout = 5 * time.Second
 
-// CheckLeaderless dials the members of a plan. It returns gallery.ErrNotAllowed if one of them responds and has a leader,
-// because the recovery would then split a working cluster.
+// CheckLeaderless dials the members of a plan, and the voters that the previous recovery has removed. It returns
+// gallery.ErrNotAllowed if one of them responds and has a leader, because the recovery would then split
+// a working cluster.
 func (s *Survivor) CheckLeaderless(ctx context.Context, network port.Network, p Plan) error {
 	bounded, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	client := history.Client{Self: s.id.Node, Secret: s.id.Secret, Network: network}
-	running := make([]string, len(p.Members))
+	client := s.client()
+	client.Network = network
+	running := make([]string, len(p.Members)+len(s.previous.Former))
 	var calls sync.WaitGroup
+	for i, address := range s.previous.Former {
+		calls.Go(func() {
+			if hasLeader, _ := client.HasLeader(bounded, "", address); hasLeader { // silence is the usual response
+				running[len(p.Members)+i] = address
+				cancel()
+			}
+		})
+	}
 	for i, m := range p.Members {
 		calls.Go(func() {
 			hasLeader, err := client.HasLeader(bounded, m.ID, m.Address)
@@ -45,8 +54,9 @@ func (s *Survivor) CheckLeaderless(ctx context.Context, network port.Network, p 
 	}
 	return &gallery.Error{
 		Kind: gallery.ErrNotAllowed,
-		Message: fmt.Sprintf("the cluster still has a leader, according to %s, and a recovery would discard its writes. Start this "+
-			"node again, and run `loggia doctor` against that one. To give that cluster up, stop its nodes or add --force",
+		Message: fmt.Sprintf("the cluster still has a leader, according to %s, and a recovery would create a second one. Start this "+
+			"node again, and run `loggia doctor` against that one. To give that cluster up, stop its nodes. With --force, "+
+			"it keeps running unless this node is one of its voters and has all of its changes",
 			strings.Join(running, ", ")),
 	}
 }

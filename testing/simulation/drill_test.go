@@ -17,6 +17,7 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/node"
 	"loggia/node/config"
+	"loggia/node/health"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
@@ -138,6 +139,13 @@ func TestDrillWithCopiesOfTheStores(t *testing.T) {
 			d.checkServes(m, d.version)
 			d.production.checkServes(d.production.nodes[i], d.version)
 		}
+		for _, side := range []*cluster{d.cluster, d.production} {
+			side.checkReports(health.RestoredCopy, "no change only in the original", "a")
+			side.checkDoesNotReport(health.SplitCluster, "a")
+		}
+		d.powerOff(d.nodes...)
+		<-time.After(time.Minute)
+		d.production.checkDoesNotReport(health.RestoredCopy, "a", "b")
 	})
 }
 

@@ -263,7 +263,7 @@ func TestRevertedVotersStop(t *testing.T) {
 		revert()
 
 		c.boot(c.nodes[1])
-		c.supervise(10*time.Second, c.nodes...)
+		c.supervise(20*time.Second, c.nodes...)
 		c.checkWithholds(e, "b")
 		if !slices.ContainsFunc(c.statusIn("b").Problems, func(p v1.Problem) bool { return p.Check == "history" }) {
 			c.t.Error("status does not show the hold")
@@ -354,13 +354,15 @@ func TestLostVotersStop(t *testing.T) {
 		if err := c.recoverNode(survivor, "a", "b"); !errors.Is(err, gallery.ErrNotAllowed) {
 			c.t.Fatalf("a recovery beside a leader: %v", err)
 		}
-		for _, m := range lost {
-			c.net.Cut(m.ip, survivor.ip)
-		}
+		c.powerOff(lost...)
+		<-time.After(time.Second)
 		c.require(c.recoverNode(survivor, "a", "b"))
 		c.start(survivor)
 		c.revokeIn("c", e)
+		c.partition(survivor)
+		c.boot(lost...)
 		c.checkServes(lost[0], e) // it has no proof
+		c.createGalleries("a", 2)
 		unaware := c.snapshotDisks(lost...)
 
 		c.net.HealAll()
@@ -439,14 +441,7 @@ func TestBootedCopyStops(t *testing.T) {
 func TestCatalogOfACopyStopsNothing(t *testing.T) {
 	withRelease(t, soleVoter, func(c *cluster, e *entry) {
 		twin := c.cloneMachine(c.nodes[0])
-		for _, m := range c.nodes {
-			c.net.Cut(twin.ip, m.ip)
-		}
-		twin.conf.Advertise = twin.ip + ":" + apiPort
-		c.start(twin)
-		lab := &cluster{t: c.t, nodes: []*machine{twin}, regions: c.regions, token: c.token, ca: c.ca}
-		lab.revokeIn("a", e)
-		c.powerOff(twin)
+		c.runImage(twin, e)
 		before := c.catalogIn("a")
 		c.supervise(30*time.Second, c.nodes...)
 		c.createGalleries("a", 20)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -196,7 +197,9 @@ Other survivors follow that node once it runs. Lost nodes are removed, and stop 
 Until then they can form a second cluster, so never start them with their old data directories. The command
 also continues a cluster whose nodes have stopped because they were reverted to a VM snapshot.
 
-The command first dials all members, and refuses if one of them has a leader.
+The command first dials all members, and refuses if one of them has a leader. A quorum that was running
+during the recovery stops only if this node was one of its voters and has all of its changes. Otherwise both
+clusters report a problem when they meet, and a recovered non-voter holds its requests.
 
 Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
 the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
@@ -207,7 +210,7 @@ before the damage, and the plan lists the later writes.`,
 	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
 	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
-	f.BoolVar(&force, "force", false, "recover even if another member responds and has a leader; its later writes are lost")
+	f.BoolVar(&force, "force", false, "recover even if another member responds and has a leader; this can leave two clusters")
 	hold := addHoldDownloadsFlag(cmd)
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
@@ -258,6 +261,10 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 		return err
 	}
 	fmt.Fprintf(ui.Err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, printable.Time(p.Written))
+	if slices.ContainsFunc(p.Members, func(m recovery.Member) bool { return m.Fate == recovery.Leads && !m.Voter }) {
+		ui.Warnf("this node had no vote, so it cannot tell lost voters from a failed link. If their quorum is running, it keeps " +
+			"running, and this node holds downloads and writes once they meet")
+	}
 	if p.LostEntries > 0 {
 		ui.Warnf("entry %d cannot be read, so this recovery loses entries %[1]d to %d: everything after the last write above. "+
 			"A backup or another node may have them. The recovery keeps a copy of the old log in %s",
