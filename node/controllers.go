@@ -91,7 +91,7 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 
 	handover := &links.Handover{Table: n.links, Raft: leadership{n}, Log: n.logger("raft")}
 
-	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
+	return n.raft.raft.Lead(ctx, n.followingClusterTime(func(ctx context.Context) error {
 		if err := n.dir.Check(n.id, n.machine.View().Cluster()); err != nil { // the tasks seal keys with the cluster secret
 			return err
 		}
@@ -105,7 +105,7 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		g.Go(func() error { return n.fleet.Lead(ctx) })
 		g.Go(func() error { return handover.Lead(ctx) })
 		return g.Wait()
-	})
+	}))
 }
 
 // members implements leader.Members.

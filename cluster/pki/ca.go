@@ -22,8 +22,14 @@ import (
 const (
 	CALife   = 20 * 365 * 24 * time.Hour
 	NodeLife = 90 * 24 * time.Hour
-	// skew is how far a verifier's clock may be behind.
-	skew = 10 * time.Minute
+)
+
+// A certificate is valid from before it is issued, because the issuer's clock may be ahead.
+const (
+	// nodeBackdating covers a clock that has local time in place of UTC, in any time zone.
+	nodeBackdating = 15 * time.Hour
+	// caBackdating is longer, because a node replaces its own certificate, while clients and join tokens pin the CA's.
+	caBackdating = 366 * 24 * time.Hour
 )
 
 // CA issues the certificates of one cluster. It is safe for concurrent use.
@@ -45,7 +51,7 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 		SerialNumber:          number,
 		Subject:               subject,
 		URIs:                  []*url.URL{clusterURI(cluster)},
-		NotBefore:             now.Add(-skew),
+		NotBefore:             now.Add(-caBackdating),
 		NotAfter:              now.Add(CALife),
 		IsCA:                  true,
 		BasicConstraintsValid: true,
@@ -106,7 +112,7 @@ func (c *CA) Issue(csrPEM []byte, n Node, hosts []string, now time.Time) ([]byte
 		SerialNumber:          serial(),
 		Subject:               pkix.Name{CommonName: "Loggia node " + n.ID},
 		URIs:                  []*url.URL{nodeURI(n)},
-		NotBefore:             now.Add(-skew),
+		NotBefore:             now.Add(-nodeBackdating),
 		NotAfter:              now.Add(NodeLife),
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageDigitalSignature,

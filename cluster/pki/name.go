@@ -61,7 +61,7 @@ func VerifyAny(chain, authorities []*x509.Certificate, cluster string, usage x50
 
 // RenewAt returns the time at which a certificate should be renewed.
 func RenewAt(cert *x509.Certificate) time.Time {
-	return cert.NotBefore.Add(cert.NotAfter.Sub(cert.NotBefore) * 2 / 3)
+	return cert.NotAfter.Add(-min(cert.NotAfter.Sub(cert.NotBefore), NodeLife) / 3)
 }
 
 func alternativeNames(n Node, hosts []string) (names []string, addresses []net.IP) {

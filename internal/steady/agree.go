@@ -36,7 +36,7 @@ func (c *Clock) Agree(ctx context.Context, others []string, ask Ask) Verdict {
 	if len(others) == 0 {
 		return Verdict{Right: true}
 	}
-	v := c.compare(ctx, others, ask)
+	v := c.Compare(ctx, others, ask)
 	switch {
 	case ctx.Err() != nil:
 	case v.Right:
@@ -51,7 +51,9 @@ func (c *Clock) Agree(ctx context.Context, others []string, ask Ask) Verdict {
 	return v
 }
 
-func (c *Clock) compare(ctx context.Context, others []string, ask Ask) (v Verdict) {
+// Compare is Agree without an effect on the clock.
+func (c *Clock) Compare(ctx context.Context, others []string, ask Ask) (v Verdict) {
+	v.Right = len(others) == 0
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	var asking sync.WaitGroup
 	defer asking.Wait()

@@ -126,8 +126,8 @@ func (k *keyring) forget(rows []*gallery.SigningKey) {
 	}
 }
 
-// current returns the newest key that may sign at now, or nil. A key that is due for retirement stays in use until it
-// has a successor, so that logins keep working without a leader.
+// current returns the newest key that may sign at now, or nil if there are no keys. A key that is due for retirement stays
+// in use until it has a successor, so that logins keep working without a leader.
 func current(rows []*gallery.SigningKey, now time.Time) *gallery.SigningKey {
 	var best *gallery.SigningKey
 	for _, r := range rows {
@@ -137,6 +137,9 @@ func current(rows []*gallery.SigningKey, now time.Time) *gallery.SigningKey {
 		if best == nil || r.NotBefore.After(best.NotBefore) || r.NotBefore.Equal(best.NotBefore) && r.ID > best.ID {
 			best = r
 		}
+	}
+	if best == nil && len(rows) > 0 { // the clock was ahead when the keys were created
+		return slices.MinFunc(rows, func(a, b *gallery.SigningKey) int { return a.NotBefore.Compare(b.NotBefore) })
 	}
 	return best
 }
