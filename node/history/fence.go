@@ -94,7 +94,8 @@ func (g *Guard) stopCopy(original string) {
 }
 
 func (g *Guard) stopRemovedLocked(informant string) {
-	reason := fmt.Errorf("this node was removed from the cluster, as the node at %s confirms. %s Nothing was deleted", informant, joinAdvice)
+	reason := fmt.Errorf("this node was removed from the cluster, as the node at %s confirms. %s Nothing was deleted",
+		informant, joinAdvice)
 	g.stopLocked(reason, nil, nil)
 }
 

@@ -288,7 +288,8 @@ func (g *Guard) judge(s standpoint, e *evidence) verdict {
 	case e.Generation < s.Generation:
 		return included
 	case e.Generation > s.Generation:
-		if e.assessment = g.assessLocked(e.successor, e.invited); e.assessment.Continues {
+		e.assessment = g.assessLocked(e.successor, e.invited)
+		if e.assessment.Continues {
 			return beside
 		}
 		return behind

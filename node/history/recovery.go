@@ -207,7 +207,8 @@ func (g *Guard) confirmRemoval(e *evidence) {
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.judgeLocked(e, confirmed); !e.awaitsFence() || g.ctx.Err() != nil {
+	g.judgeLocked(e, confirmed)
+	if !e.awaitsFence() || g.ctx.Err() != nil {
 		return
 	}
 	lostItsQuorum := e.assessment.Ran && g.isVoter(g.o.Self) && !g.lagsLocked()

@@ -146,7 +146,8 @@ func describeSplit(s *successor, a assessment, successorPlace, originalPlace str
 			"of the original and move their data directories away."
 	}
 	split.Detail = fmt.Sprintf("two clusters run: the original (%s), and one that was %s at %s (%s). Principals have made %v "+
-		"only in the original, and %v only in the %[2]s one", originalPlace, kind, printable.Time(s.Time), successorPlace, a.Changes, s.Changes)
+		"only in the original, and %v only in the %[2]s one",
+		originalPlace, kind, printable.Time(s.Time), successorPlace, a.Changes, s.Changes)
 	return split
 }
 
