@@ -7,14 +7,19 @@ import (
 	"time"
 )
 
-// window is the time constant of the average behind Reading.Mostly.
-const window = 10 * time.Second
+const (
+	// window is the time constant of the average behind Reading.Mostly.
+	window = 10 * time.Second
+	// minTotal is the least waiting that sets Reading.Mostly, so that one short wait at the start does not.
+	minTotal = 2 * time.Second
+)
 
 // Meter counts the time during which at least one call waits. The zero value is ready, and it is safe for concurrent use.
 type Meter struct {
 	mu      sync.Mutex
 	waiting int       // calls
-	changed time.Time // when the first of them began, or any call ended
+	first   time.Time // when the first call ever began
+	changed time.Time // when the first of the waiting calls began, or any call ended
 	total   time.Duration
 	share   float64 // of the recent time, as of changed
 }
@@ -35,6 +40,9 @@ func (m *Meter) Begin() {
 	if m.waiting == 0 {
 		m.advance()
 	}
+	if m.first.IsZero() {
+		m.first = m.changed
+	}
 	m.waiting++
 }
 
@@ -46,22 +54,23 @@ func (m *Meter) End() {
 	m.waiting--
 }
 
-// Read returns the current state. A nil Meter has never waited.
+// Read returns the current state.
 func (m *Meter) Read() Reading {
-	if m == nil {
-		return Reading{}
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	r := Reading{Waiting: m.waiting > 0, Ended: m.changed, Total: m.total, Mostly: m.shareAt(now) > 0.5}
+	r := Reading{Waiting: m.waiting > 0, Ended: m.changed, Total: m.total}
 	if r.Waiting {
 		r.Current = now.Sub(m.changed)
 		r.Ended = now
 		r.Total += r.Current
 	}
+	covered := 1 - decay(now.Sub(m.first)) // the part of the window since the first call
+	r.Mostly = r.Total >= minTotal && m.shareAt(now) > covered/2
 	return r
 }
+
+func decay(d time.Duration) float64 { return math.Exp(-float64(d) / float64(window)) }
 
 func (m *Meter) advance() {
 	now := time.Now()
@@ -73,7 +82,7 @@ func (m *Meter) advance() {
 }
 
 func (m *Meter) shareAt(now time.Time) float64 {
-	kept := math.Exp(-float64(now.Sub(m.changed)) / float64(window))
+	kept := decay(now.Sub(m.changed))
 	if m.waiting > 0 {
 		return 1 - (1-m.share)*kept
 	}
