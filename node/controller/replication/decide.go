@@ -302,14 +302,15 @@ func (p *planner) lacksSpace(r *demand) bool {
 }
 
 // isProbed reports whether another job already tries the link or the store that blocks r. One does, because the table of
-// links may be wrong, and so that the failure is recorded.
+// links may be wrong, and so that the failure is recorded. A link that is down for the whole region is tried by one node,
+// or the jobs of several would fetch their shared data together when it returns.
 func (p *planner) isProbed(r *demand) bool {
-	return p.countAhead(func(other *demand) bool {
+	return slices.ContainsFunc(p.ahead, func(other *demand) bool {
 		if r.storeDown {
-			return r.sameStore(other)
+			return other.phase != elsewhere && r.sameStore(other)
 		}
-		return other.linksDown && other.competesWith(r)
-	}) > 0
+		return (other.phase != elsewhere || !r.handOver) && other.linksDown && other.competesWith(r)
+	})
 }
 
 // givesWay returns why a replica must not run beside the more urgent jobs, even with a free slot.

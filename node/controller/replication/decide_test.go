@@ -143,6 +143,7 @@ func TestDecide(t *testing.T) {
 		{"a job that recovers stops none", usual, "a w runs, b w runs, c w runs", ""},
 		{"one job tries a dead link", usual, "a s down high, b s down, c w", "start c; start a; b: s does not respond"},
 		{"and the others release their leases", usual, "a s stalls down, b s stalls down", "evict b"},
+		{"also on other nodes", busyNode, "a s elsewhere down, b s down", "b: s does not respond"},
 		{"one job tries a dead store", usual, "a s nostore, b w nostore", "start a; b: the node cannot use the store"},
 
 		{"an idle link takes another's second job", small, "a s runs, b s runs, c w", "stop b; start c"},

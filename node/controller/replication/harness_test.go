@@ -150,7 +150,7 @@ func (s endless) Fetch(ctx context.Context, _ []chunk.ID, _ func([]replicate.Arr
 	j := s.loop.jobs[s.target]
 	s.loop.mu.Unlock()
 	for backoff.Sleep(ctx, stallTime/4) == nil {
-		if !s.r.silent.Load() {
+		if j != nil && !s.r.silent.Load() {
 			j.advance()
 		}
 	}

@@ -94,6 +94,9 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r.handOver = r.storeDown && len(o.others) > 0 || r.linksDown && slices.ContainsFunc(r.links, o.othersMayReach)
 	if h.linksDown && !r.linksDown {
 		*h = history{linkReturned: true, reindexUntil: h.reindexUntil, need: h.need}
+		if m := o.measurements[row.Key]; m != nil {
+			m.retryAt = time.Time{}
+		}
 	}
 	h.linksDown = r.linksDown
 

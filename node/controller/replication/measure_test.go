@@ -1,0 +1,34 @@
+package replication
+
+import (
+	"testing"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/internal/digest"
+	"loggia/node/controller/controllertest"
+	"loggia/testing/harness/bubble"
+)
+
+// The source of the harness keeps jobs busy, and sends nothing to a measurement.
+func TestSilentMeasurementHoldsNothingBack(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r := newHarness(t, 1)
+		defer r.stop()
+		for n := 1; n <= 20; n++ {
+			upload := controllertest.Completion(r.OpenUpload("a", 1<<20), disk(n), digest.Of([]byte{byte(n)}))
+			upload.Data, upload.Stored = 1<<20, 1<<20
+			r.Do(upload)
+			r.Do(&command.VersionPut{Version: r.version(n, "")})
+			time.Sleep(time.Second)
+		}
+		r.start(1)
+		time.Sleep(stallTime / 2)
+		r.wantClaims(1, 1)
+		if open := r.openRequests.Load(); open != 2 {
+			t.Errorf("%d requests, want one of the job and one to measure the next replica", open)
+		}
+		time.Sleep(stallTime)
+		r.wantClaims(1, 1, 2)
+	})
+}
