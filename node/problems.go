@@ -25,6 +25,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 		Self: n.id.Node,
 		Local: []health.Source{
 			n.progress,
+			diskSpeed{n},
 			openFiles{n},
 			diskCacheHealth{n, p.region.cache},
 			&n.files,

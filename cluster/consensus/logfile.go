@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -28,6 +29,7 @@ type logFile struct {
 	path      string
 	logger    *slog.Logger
 	suspected chan struct{} // requests a scrub
+	damaged   atomic.Bool   // bbolt has panicked on the file and it has not been rewritten since
 
 	writing sync.Mutex   // serializes changes of the file
 	mu      sync.RWMutex // a change of the fields below needs both locks
@@ -108,10 +110,19 @@ func (f *logFile) read(index uint64) (entry *raft.Log, damage error) {
 		return nil, nil
 	}
 	entry, damage = readEntry(f.db, index)
+	f.note(damage)
 	if kept := f.recent[index%recentEntries]; damage != nil && kept != nil && kept.Index == index {
 		entry = kept
 	}
 	return entry, damage
+}
+
+// note records whether an access has met a damaged page, and returns its error.
+func (f *logFile) note(err error) error {
+	if errors.Is(err, errPage) {
+		f.damaged.Store(true)
+	}
+	return err
 }
 
 func (f *logFile) suspect() {
@@ -214,7 +225,7 @@ func (f *logFile) GetUint64(key []byte) (uint64, error) {
 // change runs a write transaction. If the transaction meets a damaged page, change rewrites the file and runs the
 // transaction once more. An I/O error is never retried (C1).
 func (f *logFile) change(transaction func() error) error {
-	err := guarded(transaction)
+	err := f.note(guarded(transaction))
 	if errors.Is(err, errPage) && f.rewriteLocked(0) == nil {
 		f.logger.Warn(repairedMessage, "damage", fmt.Errorf("%s is damaged (%w)", f.path, err))
 		return guarded(transaction)
@@ -228,12 +239,12 @@ func (f *logFile) scrub() (lost uint64, damage error) {
 	f.writing.Lock()
 	_, damage = os.Stat(f.path)
 	for key, want := range f.votes {
-		damage = cmp.Or(damage, guarded(func() error {
+		damage = cmp.Or(damage, f.note(guarded(func() error {
 			if got, _ := f.db.Get([]byte(key)); !bytes.Equal(got, want) {
 				return fmt.Errorf("%s has changed", key)
 			}
 			return nil
-		}))
+		})))
 	}
 	f.writing.Unlock()
 	for first, i := f.bounds(); i >= max(first, 1) && lost == 0; i-- {
@@ -276,6 +287,7 @@ func (f *logFile) rewriteLocked(after uint64) error {
 	f.mu.Lock()
 	_ = f.db.Close() // its file is gone
 	f.db = db
+	f.damaged.Store(false)
 	f.first = first
 	if first > f.last {
 		f.first, f.last = 0, 0

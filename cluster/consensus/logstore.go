@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"loggia/internal/backoff"
 )
 
 // Fatal errors of the log store.
@@ -18,18 +21,21 @@ var (
 	ErrHung    = errors.New("disk I/O timed out")
 )
 
-// writeTimeout is how long a write may take before the node stops itself, so that another node can lead (C3).
+// writeTimeout is how long a write may take before a leader stops itself, so that another node can lead (C3).
 const writeTimeout = 10 * time.Second
 
 // checked wraps a log store and a stable store to detect disk faults. It adds a CRC-32C to every entry and rejects gaps
-// between indexes. A write that fails or hangs stops the node (C1, C3). Nothing is written afterwards, because a disk
-// cannot be trusted after a failed fsync.
+// between indexes. A write that fails stops the node (C1), and one that hangs may (C3). Nothing is written afterwards,
+// because a disk cannot be trusted after a failed fsync.
 type checked struct {
 	logs   raft.LogStore
 	stable raft.StableStore
 	fatal  func(error)
 	hang   time.Duration
 	failed atomic.Pointer[error] // the first fatal error, if any
+	meter  diskMeter
+
+	mustNotWait func() bool // says whether a hang stops the node now; nil means that it does
 }
 
 // sumSize is the length of the checksum at the end of an entry's extensions.
@@ -116,17 +122,42 @@ func (c *checked) SetUint64(key []byte, val uint64) error {
 func (c *checked) Get(key []byte) ([]byte, error)       { return c.stable.Get(key) }
 func (c *checked) GetUint64(key []byte) (uint64, error) { return c.stable.GetUint64(key) }
 
-// write calls fn, and stops the node if fn fails or hangs.
+// write is writeUnsynced for a write that ends with a sync, and so shows the speed of the disk.
 func (c *checked) write(what string, fn func() error) error {
+	return c.writeUnsynced(what, func() error { return c.meter.measure(fn) })
+}
+
+// writeUnsynced calls fn, and stops the node if fn fails, or hangs while the node must not wait.
+func (c *checked) writeUnsynced(what string, fn func() error) error {
 	if err := c.failed.Load(); err != nil {
 		return *err
 	}
-	watchdog := time.AfterFunc(c.hang, func() { _ = c.stop(fmt.Errorf("%s: %w for %v", what, ErrHung, c.hang)) })
-	defer watchdog.Stop()
+	defer c.watch(what, c.hang)()
 	if err := fn(); err != nil {
 		return c.stop(fmt.Errorf("%s: %w", what, err))
 	}
 	return nil
+}
+
+// watch starts the watchdog of a disk operation. After the timeout it checks every second whether the node must stop,
+// until done is called.
+func (c *checked) watch(what string, timeout time.Duration) (done func()) {
+	began := time.Now()
+	ctx, cancel := context.WithCancel(context.Background())
+	watchdog := time.AfterFunc(timeout, func() {
+		for c.mustNotWait != nil && !c.mustNotWait() {
+			if backoff.Sleep(ctx, time.Second) != nil {
+				return
+			}
+		}
+		if ctx.Err() == nil {
+			_ = c.stop(fmt.Errorf("%s: %w for %v", what, ErrHung, time.Since(began).Round(time.Second)))
+		}
+	})
+	return func() {
+		watchdog.Stop()
+		cancel()
+	}
 }
 
 // stop stops the node and returns err. Only the first error is passed to the fatal callback.

@@ -104,6 +104,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	n.o.batching = &batching{raft: st, wakeUp: map[raft.ServerID]chan struct{}{}}
 	n.o.progress = &progress{Progress: Progress{Received: time.Now()}, snapshots: map[raft.ServerID]snapshotMark{}}
 	n.o.status = st
+	st.mustNotWait = n.mustNotWait
 
 	t, closer, err := o.Transport(n.o)
 	if err != nil {
@@ -121,6 +122,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 
 	st.raft.Store(n.raft)
 	n.work.Go(n.scrubFiles)
+	n.work.Go(n.testDisk)
 	n.observe()
 	n.work.Go(n.watchProgress)
 	return n, nil

@@ -46,9 +46,9 @@ func (n *Node) scrubFiles() {
 func (n *Node) scrub() error {
 	// If bbolt panics on a damaged file header, it does not release its lock, and every later read blocks silently. The
 	// watchdog turns such a hang into a fatal error.
-	watchdog := time.AfterFunc(scrubTimeout, func() { _ = n.stores.stop(fmt.Errorf("read %s: %w", n.stores.log.path, ErrHung)) })
+	done := n.stores.watch("read "+n.stores.log.path, scrubTimeout)
 	lost, logDamage := n.stores.log.scrub()
-	watchdog.Stop()
+	done()
 	covered, snapshotDamage := n.stores.files.scrub()
 	damage := cmp.Or(logDamage, snapshotDamage)
 	if damage == nil {

@@ -75,7 +75,7 @@ func (s *stores) StoreLogs(logs []*raft.Log) error {
 	}
 	last := logs[len(logs)-1]
 	note := func() error { return s.applied.noteAppended(Position{last.Index, last.Term}) }
-	if err := s.write("record the appended index", note); err != nil {
+	if err := s.writeUnsynced("record the appended index", note); err != nil {
 		return err
 	}
 	return s.checked.StoreLogs(logs)

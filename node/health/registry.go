@@ -64,12 +64,29 @@ var (
 		first:    true,
 		logDelay: restartTime,
 	})
+	DiskStalled = register(Kind{
+		Code:     "disk-stalled",
+		Check:    "disk write",
+		Severity: failed,
+		Meaning:  "A node waits for its data disk",
+		Runbook:  monitoring + "a-data-disk-is-slow",
+		reach:    sameNode,
+	})
+	DiskSlow = register(Kind{
+		Code:     "disk-slow",
+		Check:    "disk write",
+		Severity: warning,
+		Meaning:  "The syncs of the leader's data disk take seconds",
+		Runbook:  monitoring + "a-data-disk-is-slow",
+		Remedy:   "Check the disk of the leader's data directory, or move the leadership.",
+	})
 	LeaderStalled = register(Kind{
 		Code:     "leader-stalled",
 		Check:    "leader",
 		Severity: failed,
 		Meaning:  "The leader cannot commit",
 		Runbook:  monitoring + "a-link-between-nodes-stalls",
+		Follows:  []*Kind{DiskStalled},
 	})
 	FollowerStalled = register(Kind{
 		Code:     "follower-stalled",
@@ -77,7 +94,7 @@ var (
 		Severity: failed,
 		Meaning:  "A node receives heartbeats, but no Raft entries",
 		Runbook:  monitoring + "a-link-between-nodes-stalls",
-		Follows:  []*Kind{LeaderStalled},
+		Follows:  []*Kind{DiskStalled, LeaderStalled},
 	})
 	LinkStalled = register(Kind{
 		Code:     "link-stalled",
