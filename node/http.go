@@ -61,14 +61,14 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Roster:  n.roster,
 		State:   n.machine,
 		Reads:   n.reads,
-		Hold:    n.history,
+		Hold:    requestHold{n},
 		Intake:  n.intake,
 		Log:     log,
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
 
 	server := fileserver.NewServer(n.limits, n.logger("files"))
-	health := status.Health(p.board)
+	health := status.Health(p.board, pullCheck{n, r.repos})
 	catalog := feeds.New(feeds.Options{
 		Region:        n.id.Region,
 		State:         n.machine,
@@ -137,6 +137,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Direct: map[string]http.Handler{
 			"GET /livez":           health,
 			"GET /readyz":          health,
+			"GET /pullz":           health,
 			feed.FilesPath:         files.Handler(catalog, server, log),
 			feed.RegistryPath:      oci.Handler(catalog, server, rt, log),
 			feed.SimplestreamsPath: simplestreams.Handler(catalog, server, log),

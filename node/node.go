@@ -24,6 +24,7 @@ import (
 	"loggia/cluster/port"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/budget"
@@ -456,20 +457,10 @@ func (n *Node) Dir() member.Dir { return n.dir }
 
 // Ready returns nil if the node can serve requests, and otherwise the reason.
 func (n *Node) Ready() error {
-	if err := n.halt.get(); err != nil {
+	v := n.machine.View()
+	if err := n.checkMember(v); err != nil {
 		return err
 	}
-
-	v := n.machine.View()
-	switch {
-	case v.Cluster() == nil:
-		return errors.New("the cluster is not bootstrapped yet, or this node has not reached it")
-	case slices.Contains(v.Cluster().Removed, n.id.Node):
-		return n.removalAdvice()
-	case v.Node(n.id.Node) == nil:
-		return errors.New("this node is not a member yet")
-	}
-
 	if err := n.history.Held(); err != nil {
 		return err
 	}
@@ -480,7 +471,7 @@ func (n *Node) Ready() error {
 		return err
 	}
 	if !n.reads.CaughtUp() {
-		return errors.New("this node is catching up with the cluster")
+		return errCatchingUp
 	}
 
 	if command.Allowed(command.KindSigningKeyPut, v.Cluster().Version) && len(v.SigningKeys()) == 0 {
@@ -490,4 +481,22 @@ func (n *Node) Ready() error {
 		return fmt.Errorf("store %s is not in service: %s", name, why)
 	}
 	return nil
+}
+
+var errCatchingUp = errors.New("this node is catching up with the cluster")
+
+// checkMember returns nil if the node is a member of the cluster and can run, and otherwise the reason.
+func (n *Node) checkMember(v *state.View) error {
+	if err := n.halt.get(); err != nil {
+		return err
+	}
+	switch {
+	case v.Cluster() == nil:
+		return errors.New("the cluster is not bootstrapped yet, or this node has not reached it")
+	case slices.Contains(v.Cluster().Removed, n.id.Node):
+		return n.removalAdvice()
+	case v.Node(n.id.Node) == nil:
+		return errors.New("this node is not a member yet")
+	}
+	return n.checkDisk()
 }

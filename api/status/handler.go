@@ -33,18 +33,27 @@ type Service interface {
 	AddReads(ctx context.Context, status *v1.VersionStatus)
 }
 
-// Health serves /livez and /readyz, without authentication.
-func Health(s Service) http.Handler {
+// Pulls is the health check for load balancers.
+type Pulls interface {
+	// ServesPulls returns nil if the node serves pulls, with or without a quorum, and otherwise the reason.
+	ServesPulls(context.Context) error
+}
+
+// Health serves /livez, /readyz and /pullz, without authentication.
+func Health(s Service, pulls Pulls) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { text(w, http.StatusOK, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := s.Ready(); err != nil {
-			text(w, http.StatusServiceUnavailable, failuretext.RecordedCause(err.Error()))
-			return
-		}
-		text(w, http.StatusOK, "ok")
-	})
+	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { verdict(w, nil) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { verdict(w, s.Ready()) })
+	mux.HandleFunc("GET /pullz", func(w http.ResponseWriter, r *http.Request) { verdict(w, pulls.ServesPulls(r.Context())) })
 	return mux
+}
+
+func verdict(w http.ResponseWriter, err error) {
+	if err != nil {
+		text(w, http.StatusServiceUnavailable, failuretext.RecordedCause(err.Error()))
+		return
+	}
+	text(w, http.StatusOK, "ok")
 }
 
 func text(w http.ResponseWriter, status int, s string) {

@@ -10,15 +10,17 @@ import (
 	"loggia/api/sts"
 )
 
-// Hold decides whether the node may act on its state. *history.Guard implements it.
+// Hold decides whether the node may act on its state.
 type Hold interface {
 	Admit(context.Context) error
 }
 
 // diagnosticPaths can be read during a hold, so that an operator can find its cause.
-var diagnosticPaths = []string{"/livez", "/readyz", "/metrics", "/v1/status", "/v1/members", "/v1/region-links", "/v1/raft/peers"}
+var diagnosticPaths = []string{
+	"/livez", "/readyz", "/pullz", "/metrics", "/v1/status", "/v1/members", "/v1/region-links", "/v1/raft/peers",
+}
 
-// unlessHeld refuses the requests of all APIs while the node has proof that its state is outdated.
+// unlessHeld refuses the requests of all APIs while the node is on hold, as when it has proof that its state is outdated.
 func (rt *Router) unlessHeld(next http.Handler) http.Handler {
 	if rt.o.Hold == nil {
 		return next

@@ -102,11 +102,13 @@ type disks struct{ chunks.Disks }
 
 func (board) Ready() error { return nil }
 
+func (board) ServesPulls(context.Context) error { return nil }
+
 // newHandler returns the client API of a node with the given Raft role and without services.
 func newHandler(d *fakeAccess, leader Leadership, peers *peer.Client, caughtUp bool) http.Handler {
 	log, services := slog.New(slog.DiscardHandler), absentServices()
 	rt := New(Options{Leader: leader, Peers: peers, Uploads: uploads{}, Reads: freshness{caughtUp: caughtUp}, Log: log})
-	mux, health := rt.NewMux(d, names{}, services.Reads), status.Health(board{})
+	mux, health := rt.NewMux(d, names{}, services.Reads), status.Health(board{}, board{})
 	return rt.Handler(Handlers{Mux: mux, Verifier: d,
 		V1: apitable.Handlers{
 			Manage:  manage.New(manage.Options{Services: services, Origin: rt, API: mux, Log: log}),
@@ -118,7 +120,7 @@ func newHandler(d *fakeAccess, leader Leadership, peers *peer.Client, caughtUp b
 		},
 		ARM:    rt.ARM(azure.Options{Verifier: d, Access: everything{}, Clock: steady.System{}}),
 		STS:    rt.STS(tokens{}, func(string) bool { return true }),
-		Direct: map[string]http.Handler{"GET /livez": health, "GET /readyz": health}})
+		Direct: map[string]http.Handler{"GET /livez": health, "GET /readyz": health, "GET /pullz": health}})
 }
 
 func newLeader(d *fakeAccess) http.Handler {
@@ -267,7 +269,7 @@ func TestUnknownPaths(t *testing.T) {
 // These paths need no token and are not redirected.
 func TestOpenPaths(t *testing.T) {
 	h := newLeader(&fakeAccess{})
-	for path, want := range map[string]int{"/livez": 200, "/readyz": 200, "//metadata/endpoints?api-version=2018-01-01": 200, "/metadata/endpoints": 200, "/adfs/.well-known/openid-configuration": 200} {
+	for path, want := range map[string]int{"/livez": 200, "/readyz": 200, "/pullz": 200, "//metadata/endpoints?api-version=2018-01-01": 200, "/metadata/endpoints": 200, "/adfs/.well-known/openid-configuration": 200} {
 		r := httptest.NewRequest("GET", "https://x"+path, nil)
 		w := httptest.NewRecorder()
 		if h.ServeHTTP(w, r); w.Code != want {

@@ -16,6 +16,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
 	"loggia/testing/harness/scale"
 	"loggia/testing/harness/simnet"
 )
@@ -163,4 +164,36 @@ func TestFailedLinkIsNoAbsentNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The health check for pulls agrees with what a pull gets.
+func TestPullCheck(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := found(t, 1, "a1", "b1")
+		b := c.nodes[1]
+		expect := func(when string, want int, reason string) {
+			t.Helper()
+			c.await(time.Minute, when, func() error {
+				if status, body := c.fetchFrom(b, "/pullz"); status != want || !strings.Contains(body, reason) {
+					return fmt.Errorf("%d %s", status, body)
+				}
+				return nil
+			})
+		}
+		expect("a healthy node", http.StatusOK, "ok")
+		<-time.After(30 * time.Second)
+		c.regions["b"].store.Add(faults.Rule{Err: errDead})
+		<-time.After(2 * time.Minute)
+		expect("another region in place of the store", http.StatusOK, "ok")
+		c.net.Isolate(c.nodes[0].ip)
+		expect("no data at all", http.StatusServiceUnavailable, "none of its stores")
+		c.regions["b"].store.Heal()
+		c.stop(b)
+		c.start(b)
+		expect("the start", http.StatusServiceUnavailable, "")
+		expect("no quorum", http.StatusOK, "ok")
+		if b.Ready() == nil {
+			t.Error("the node has a leader")
+		}
+	})
 }

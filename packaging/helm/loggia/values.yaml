@@ -33,8 +33,11 @@ persistence:
 service:
   type: ClusterIP
   annotations: {}
-  # true keeps pulls working without a quorum, but also sends requests to pods that are starting.
+  # true also sends requests to pods that are starting or hold their requests. Prefer readinessPath.
   publishNotReadyAddresses: false
+
+# /pullz keeps pulls working without a quorum, but a ready pod then does not show that the next voter may be restarted.
+readinessPath: /readyz
 
 clusterDomain: cluster.local
 # Transfers keep a node within the memory request. On a long link or many cores, 1Gi makes them faster.
