@@ -18,7 +18,7 @@ const (
 	searchTime = 24 * time.Hour
 )
 
-// rival is a node of an earlier generation that still has a leader.
+// rival is a node of an earlier generation whose cluster still runs.
 type rival struct {
 	assessment
 	Address string `json:"address"`
@@ -43,9 +43,11 @@ func (g *Guard) learnOfOriginal(address string, r response, own *successor) {
 		found.Continues = found.Ran
 		found.Changes.Incomplete = true
 	}
+	// A node without a leader is a survivor, unless the original is known to continue. Then it may just have restarted.
+	splitKnown := g.recordOf(own.Generation).HeldBy != nil || g.hasContinuingRival()
 	g.mu.Lock()
 	delete(g.rivals, address)
-	if r.Leader {
+	if r.Leader || found.Continues && splitKnown {
 		g.rivals[address] = found
 	}
 	g.mu.Unlock()

@@ -17,4 +17,12 @@ var historyBugs = []bug{
 		right: "&& g.outOfRaft(r.Node)", wrong: "&& !g.outOfRaft(r.Node)"},
 	{name: "a copy takes its original for itself", file: "node/history/exchange.go", tests: "^TestBootedCopyStops$",
 		right: "own := g.nonces[r.Nonce]", wrong: "own := r.Nonce != \"\""},
+	{name: "a running quorum gives way to a non-voter", file: "node/history/recovery.go", tests: "^TestRecoveredNonVoterHolds$",
+		right: "wasVoter && a.Changes.none()", wrong: "(wasVoter || a.Ran) && a.Changes.none()"},
+	{name: "a quorum gives up its changes", file: "node/history/recovery.go", tests: "^TestRecoveredVoterBesideARunningQuorum$",
+		right: "wasVoter && a.Changes.none()", wrong: "wasVoter"},
+	{name: "the head of a removed node is proof", file: "node/history/compare.go", tests: "^TestHeadOfARemovedNodeStopsNothing$",
+		right: "forked && slices.Contains(s.removed, other.Node)", wrong: "forked && slices.Contains(s.removed, s.Node)"},
+	{name: "a restart forgets that the cluster ran", file: "node/history/guard.go", tests: "^TestIdleClusterCountsAsRunning$",
+		right: "o.Dir, uptimeFile), g.started)", wrong: "o.Dir, recoveryFile), g.started)"},
 }

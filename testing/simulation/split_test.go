@@ -227,6 +227,11 @@ func TestRecoveredNonVoterTakesNoFollowerOfALeader(t *testing.T) {
 		c.checkUnharmed(c.nodes[:3]...)
 		c.checkWithholds(e, "c", "d")
 		c.checkReports(health.SplitCluster, "versions/revoke", "c")
+
+		c.powerOff(c.nodes[:2]...)
+		c.supervise(time.Minute, c.nodes...)
+		c.boot(c.nodes[0]) // it needs the vote of c
+		c.checkUnharmed(c.nodes[0], c.nodes[2])
 	})
 }
 
