@@ -8,7 +8,6 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/printable"
 )
 
 // maxOperations limits the operations that a summary of changes names.
@@ -54,11 +53,11 @@ func (c changes) none() bool { return c.Count == 0 && !c.Incomplete }
 func (c changes) String() string {
 	switch {
 	case c.none():
-		return "no change"
+		return "none"
 	case c.Count == 0:
-		return "an unknown number of changes"
+		return "unknown"
 	}
-	text := fmt.Sprintf("%s (latest: %s)", printable.Count(c.Count, "change"), strings.Join(c.Operations, ", "))
+	text := fmt.Sprintf("%d (latest: %s)", c.Count, strings.Join(c.Operations, ", "))
 	if c.Incomplete {
 		return "at least " + text
 	}

@@ -144,8 +144,10 @@ func (g *Guard) wouldFenceRival(ctx context.Context, r request) bool {
 	if !earlier || r.Address != "" || g.o.State.View().Node(r.Node) != nil {
 		return false
 	}
-	g.awaitContacts(ctx, g.formerAddresses())
-	return g.hasContinuingRival()
+	if !g.originalContinues() {
+		g.awaitContacts(ctx, g.formerAddresses(), time.Now()) // the link may have returned only now
+	}
+	return g.originalContinues()
 }
 
 func (g *Guard) respond(ctx context.Context, r request) response {

@@ -184,7 +184,7 @@ func (g *Guard) askAtStart(ctx context.Context) {
 	if record := g.recordOf(g.generation()); record.NonVoter && record.HeldBy == nil && g.searching() {
 		addresses = append(addresses, g.formerAddresses()...)
 	}
-	g.awaitContacts(ctx, addresses)
+	g.awaitContacts(ctx, addresses, recently())
 }
 
 // askPeriodically asks the nodes to which this one may open no other connection.

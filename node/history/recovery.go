@@ -202,7 +202,7 @@ func (g *Guard) confirmRemoval(e *evidence) {
 	if g.wait(g.ctx, g.checked) != nil {
 		return
 	}
-	g.awaitContacts(g.ctx, g.sample())
+	g.awaitContacts(g.ctx, g.sample(), recently())
 	confirmed := g.reads.Confirm(g.ctx)
 
 	g.mu.Lock()
@@ -228,13 +228,14 @@ func (g *Guard) lagsLocked() bool {
 	})
 }
 
-// awaitContacts has a recent exchange with each address, and waits for them up to Options.Timeout.
-func (g *Guard) awaitContacts(ctx context.Context, addresses []string) {
+// awaitContacts has an exchange with each address, unless one has begun since the given time. It waits for them
+// up to Options.Timeout.
+func (g *Guard) awaitContacts(ctx context.Context, addresses []string, since time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 	defer cancel()
 	var contacts []*contact
 	for _, address := range addresses {
-		contacts = append(contacts, g.contact(address, recently()))
+		contacts = append(contacts, g.contact(address, since))
 	}
 	for _, c := range contacts {
 		_ = g.wait(ctx, c.done) // a late response still counts

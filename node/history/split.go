@@ -44,7 +44,7 @@ func (g *Guard) learnOfOriginal(address string, r response, own *successor) {
 		found.Changes.Incomplete = true
 	}
 	// A node without a leader is a survivor, unless the original is known to continue. Then it may just have restarted.
-	splitKnown := g.recordOf(own.Generation).HeldBy != nil || g.hasContinuingRival()
+	splitKnown := g.originalContinues()
 	g.mu.Lock()
 	delete(g.rivals, address)
 	if r.Leader || found.Continues && splitKnown {
@@ -97,8 +97,11 @@ func (g *Guard) searching() bool {
 	return g.o.Now().Sub(g.resumedAt(c)) < searchTime
 }
 
-// hasContinuingRival reports whether the original cluster runs, and does not give way.
-func (g *Guard) hasContinuingRival() bool {
+// originalContinues reports whether the original cluster runs, and does not give way.
+func (g *Guard) originalContinues() bool {
+	if g.recordOf(g.generation()).HeldBy != nil {
+		return true
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.ContainsFunc(slices.Collect(maps.Values(g.rivals)), func(r rival) bool { return r.Continues })
@@ -112,7 +115,7 @@ func (g *Guard) Split() *Split {
 	defer g.mu.Unlock()
 	for _, from := range slices.SortedFunc(maps.Keys(g.evidence), source.compare) {
 		if e := g.evidence[from]; g.judgeLocked(e, false) == beside {
-			return describeSplit(e.successor, e.assessment, "at "+e.name, "this one")
+			return describeSplit(e.successor, e.assessment, "at "+e.name, "here")
 		}
 	}
 	other := record.HeldBy
@@ -147,9 +150,9 @@ func describeSplit(s *successor, a assessment, successorPlace, originalPlace str
 		split.Advice = "If it is a drill, stop the restored cluster when you are done. If it replaces the original, stop all nodes " +
 			"of the original and move their data directories away."
 	}
-	split.Detail = fmt.Sprintf("two clusters run: the original (%s), and one that was %s at %s (%s). Principals have made %v "+
-		"only in the original, and %v only in the %[2]s one",
-		originalPlace, kind, printable.Time(s.Time), successorPlace, a.Changes, s.Changes)
+	split.Detail = fmt.Sprintf("two clusters run: the original (%s), and one that was %s at %s (%s). ",
+		originalPlace, kind, printable.Time(s.Time), successorPlace)
+	split.Detail += fmt.Sprintf("Changes that only the original has: %v. Changes that only the %s one has: %v", a.Changes, kind, s.Changes)
 	return split
 }
 

@@ -140,7 +140,7 @@ func TestDrillWithCopiesOfTheStores(t *testing.T) {
 			d.production.checkServes(d.production.nodes[i], d.version)
 		}
 		for _, side := range []*cluster{d.cluster, d.production} {
-			side.checkReports(health.RestoredCopy, "no change only in the original", "a")
+			side.checkReports(health.RestoredCopy, "original has: none", "a")
 			side.checkDoesNotReport(health.SplitCluster, "a")
 		}
 		d.powerOff(d.nodes...)

@@ -110,10 +110,10 @@ func TestRecoveredNonVoterHolds(t *testing.T) {
 		c.restartAll(voters...)
 		c.net.HealAll()
 		c.supervise(40*time.Second, c.nodes...)
-		c.checkReports(health.SplitCluster, "no change only in the original, and 2 changes", "a", "d")
+		c.checkReports(health.SplitCluster, "original has: none. Changes that only the recovered one has: 2 ", "a", "d")
 		c.checkHolds(site, "recovered from a non-voter")
 		c.revokeIn("a", e)
-		c.checkReports(health.SplitCluster, "1 change (latest: Microsoft.Compute/galleries/images/versions/revoke", "b", "d")
+		c.checkReports(health.SplitCluster, "original has: 1 (latest: Microsoft.Compute/galleries/images/versions/revoke", "b", "d")
 
 		c.partition(site)
 		c.restartAll(c.nodes...)
