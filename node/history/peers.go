@@ -104,14 +104,16 @@ func (g *Guard) learn(address string, r response) {
 	ownAddress := func(a string) bool { return a == g.o.Address || a == self.Address }
 	member := v.Node(r.State.Node) != nil
 	generation := v.Cluster().Generation
+	earlier := r.State.Generation != 0 && r.State.Generation < generation
 	g.mu.Lock()
-	if r.State.Generation >= generation {
+	if !earlier {
 		delete(g.rivals, address)
 	}
 	g.mu.Unlock()
 
 	switch {
-	case r.State.Generation < generation:
+	case r.State.Generation == 0: // it has just joined
+	case earlier:
 		if own := g.successorOf(v); own != nil {
 			g.learnOfOriginal(address, r, own)
 		}
