@@ -68,7 +68,7 @@ func (s standpoint) judgeHead(other stamp) verdict {
 		}
 	case !s.marksDiffer(other) && s.timesDiffer(other):
 		return outdated
-	case s.marksDiffer(other) && s.idledWhileBranching(other):
+	case (s.confirmed || s.marksDiffer(other)) && s.idledWhileBranching(other):
 	default:
 		if v := s.judgePeer(other); v != foreign {
 			return v

@@ -81,6 +81,26 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+// The node has restarted since its copy wrote the head, and may have no entry of its new term yet.
+func TestIdleHistoryOutlastsItsCopy(t *testing.T) {
+	head := ending(20, 200, [3]int{10, 100, 150})
+	ran := spans{{at(0).UnixMilli(), at(250).UnixMilli()}}
+	for _, own := range []stamp{ending(10, 100), ending(12, 310, [3]int{10, 100, 305})} {
+		s := standpoint{stamp: own, started: at(300), now: at(320), confirmed: true}
+		if got := s.judgeHead(head); got != outdated {
+			t.Errorf("at index %d, after downtime: %d", own.Index, got)
+		}
+		s.uptime = ran
+		if got := s.judgeHead(head); got != foreign {
+			t.Errorf("at index %d, after idling: %d", own.Index, got)
+		}
+	}
+	lagging := standpoint{stamp: ending(10, 100), started: at(300), now: at(320), uptime: ran}
+	if got := lagging.judgeHead(head); got != behind {
+		t.Errorf("before a read barrier: %d", got)
+	}
+}
+
 func FuzzVerify(f *testing.F) {
 	secret := signer("secret")
 	genuine := sign(secret, purposeHead, ending(10, 100))
