@@ -18,6 +18,9 @@ type memory struct {
 	decoder               *codec.Decoder
 }
 
+// packReserve lets small disks pass while packs for a slow store fill the pool.
+const packReserve = 4 << 20
+
 // limitsOf returns the table that sizes a node's pools, caches and queues. A simulated node ignores the machine's memory.
 func limitsOf(m config.Memory, w World) budget.Node {
 	s := budget.NodeSettings{Memory: int64(m.Limit), Buffers: int64(m.Buffers), ReadCache: int64(m.ReadCache), Cores: w.budget.Cores()}
@@ -32,6 +35,7 @@ func limitsOf(m config.Memory, w World) budget.Node {
 
 func newMemory(limits budget.Node, spare *buffer.Spare) (*memory, error) {
 	m := &memory{packs: spare.NewPool(limits.Packs), reads: spare.NewClientPool(limits.Reads), scratch: spare.NewPool(limits.Scratch)}
+	m.packs.SetReserve(packReserve)
 	var err error
 	if m.encoder, err = codec.NewEncoder(limits.CodecWorkers, frame.MaxPlain); err != nil {
 		return nil, err

@@ -37,6 +37,8 @@ type Pool struct {
 	shares *admission.Limiter // reserves each buffer's size from the budget
 	spare  *Spare             // may be nil
 
+	reserve *Pool // may be nil
+
 	mu       sync.Mutex
 	lent     int64                // bytes in use; lent + idle <= budget
 	idle     int64                // bytes of the buffers in free

@@ -29,6 +29,9 @@ const (
 	dataBuffer    = 8 << 20
 	nodeBuffer    = 5 << 20 // holds a frame of frame.MaxPlain
 	directoryRoom = 256 << 10
+	// A Writer may use buffers of smallBuffer bytes from its pool's reserve, until it has smallWrite bytes of frames.
+	smallBuffer = 1 << 20
+	smallWrite  = 2 << 20
 
 	// defaultInFlight is the default number of concurrent uploads. A Writer waits for memory to run this many. It runs
 	// more only while they raise the throughput and memory is free.
@@ -177,7 +180,7 @@ func (w *Writer) Add(ctx context.Context, kind pack.Kind, lane uint64,
 		if ok || err != nil {
 			return err
 		}
-		if err := w.openPack(ctx, streamOf(kind, lane)); err != nil {
+		if err := w.openPack(ctx, streamOf(kind, lane), len(stored)); err != nil {
 			return err
 		}
 	}
@@ -202,10 +205,15 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 		return false, nil
 	}
 	if !p.builder.Fits(len(stored), len(refs)) {
-		if len(p.frames) == 0 {
+		switch {
+		case len(p.frames) > 0:
+			w.send(p)
+		case p.isSmall(): // it was opened for a smaller frame
+			delete(w.filling, p.stream)
+			w.drop(p)
+		default:
 			return false, fmt.Errorf("%w: frame of %d bytes and %d chunks", pack.ErrLimit, len(stored), len(refs))
 		}
-		w.send(p)
 		return false, nil
 	}
 

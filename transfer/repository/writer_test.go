@@ -471,6 +471,35 @@ func TestIdlePackReleasesMemory(t *testing.T) {
 	})
 }
 
+// Other work holds the whole pool for a minute. Only a frame that fits into no small pack waits for that.
+func TestSmallWriteUsesTheReserve(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g, pool := newRig(t), buffer.New(dataBuffer)
+		pool.SetReserve(2 * smallBuffer)
+		time.AfterFunc(time.Minute, pool.Try(dataBuffer).Release)
+		began := time.Now()
+		w, err := g.repo.NewWriter(t.Context(), WriterOptions{Epoch: 1, Pool: pool})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer w.Close()
+		small, large := g.frames(t, 2, 3, 1000), g.frames(t, 1, 40, 60_000)
+		for len(large[0].stored) < smallBuffer {
+			large = g.frames(t, 1, 40, 60_000)
+		}
+		small[0].add(t, w, pack.Data)
+		small[1].add(t, w, pack.Nodes)
+		if err := w.Flush(t.Context()); err != nil || time.Since(began) > 5*time.Second {
+			t.Errorf("small frames: %v after %v", err, time.Since(began))
+		}
+		large[0].add(t, w, pack.Data)
+		if took := time.Since(began); took < time.Minute {
+			t.Errorf("a large frame found memory after %v", took)
+		}
+		assertContains(t, w, append(small, large...))
+	})
+}
+
 // The writers' data packs fill the pool, and each writer then needs more memory for a node pack.
 func TestWriterFlushesBeforeWaitingForMemory(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

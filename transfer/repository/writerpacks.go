@@ -29,8 +29,10 @@ type openPack struct {
 	listed bool   // a local segment lists it already
 }
 
-// openPack opens a pack for the stream unless one is being filled. It may wait for a slot and for memory.
-func (w *Writer) openPack(ctx context.Context, s stream) error {
+func (p *openPack) isSmall() bool { return len(p.buf.Bytes()) == smallBuffer }
+
+// openPack opens a pack for a frame of the stream unless one is being filled. It may wait for a slot and for memory.
+func (w *Writer) openPack(ctx context.Context, s stream, frameSize int) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(w.ctx, func() { cancel(context.Cause(w.ctx)) })()
@@ -53,7 +55,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 	if s.kind == pack.Nodes {
 		size = nodeBuffer
 	}
-	buf, extra, err := w.reserve(ctx, s.kind, size)
+	buf, extra, err := w.reserve(ctx, s.kind, size, frameSize)
 	if err != nil {
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
@@ -65,7 +67,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		stream:  s,
 		extra:   extra,
 		buf:     buf,
-		builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom),
+		builder: pack.New(buf.Bytes(), s.kind, len(buf.Bytes())-directoryRoom),
 		opened:  time.Now(),
 		last:    time.Now(),
 		done:    make(chan struct{}),
@@ -85,12 +87,12 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 // reserve returns the buffer for a new pack, and takes one of w.slots for it. If all slots are taken but hasRoom allows
 // another pack, it tries to open an extra pack, which holds no slot. It never waits for the pool to supply the memory
 // of an extra pack.
-func (w *Writer) reserve(ctx context.Context, kind pack.Kind, size int) (buf *buffer.Buffer, extra bool, err error) {
+func (w *Writer) reserve(ctx context.Context, kind pack.Kind, size, frameSize int) (buf *buffer.Buffer, extra bool, err error) {
 	for {
 		room := w.hasRoom(kind)
 		if room && len(w.slots) < cap(w.slots) {
 			w.slots <- struct{}{} // does not block, because only the holder of w.opening takes slots
-			if buf, err = w.allocate(ctx, size); err != nil {
+			if buf, err = w.allocate(ctx, size, frameSize); err != nil {
 				<-w.slots
 			}
 			return buf, false, err
@@ -143,8 +145,8 @@ func (w *Writer) release(p *openPack) {
 }
 
 // allocate returns a buffer for a pack. Before blocking, it uploads all partly filled packs, so that the Writer does
-// not hold memory that others are waiting for.
-func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error) {
+// not hold memory that others are waiting for. A Writer that has written little may get a small buffer.
+func (w *Writer) allocate(ctx context.Context, size, frameSize int) (*buffer.Buffer, error) {
 	if w.opts.PreferSpare {
 		if buf := w.opts.Pool.TryExtra(size); buf != nil {
 			return buf, nil
@@ -163,6 +165,9 @@ func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error)
 		w.sendFilling()
 	}
 	w.mu.Unlock()
+	if w.stats.stored.Load() < smallWrite && frameSize <= smallBuffer-directoryRoom {
+		return w.opts.Pool.GetOrReserve(ctx, size, smallBuffer)
+	}
 	return w.opts.Pool.Get(ctx, size)
 }
 

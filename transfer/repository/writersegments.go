@@ -162,7 +162,7 @@ func (w *Writer) uploadLocal(ctx context.Context, replaced []ownSegment) error {
 }
 
 func (w *Writer) uploadSegment(ctx context.Context, ref SegmentRef, s *index.Segment) error {
-	buf, err := w.opts.Pool.Get(ctx, int(ref.Size))
+	buf, err := w.opts.Pool.GetOrReserve(ctx, int(ref.Size), int(ref.Size))
 	if err != nil {
 		return fmt.Errorf("allocate memory for an index segment: %w", err)
 	}

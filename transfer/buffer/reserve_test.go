@@ -1,0 +1,39 @@
+package buffer
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"loggia/testing/harness/bubble"
+)
+
+func TestReserveServesOnlyAfterALongWait(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const large, small = 64 << 10, 8 << 10
+		p := New(large)
+		p.SetReserve(small)
+		get := func(want int) *Buffer {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			b, err := p.GetOrReserve(ctx, large, small)
+			if err != nil && want != 0 || err == nil && len(b.Bytes()) != want {
+				t.Fatalf("got %+v, %v; want %d bytes", b, err, want)
+			}
+			return b
+		}
+
+		time.AfterFunc(reserveDelay/2, get(large).Release)
+		slow := get(large)
+		reserved := get(small)
+		get(0) // both are exhausted
+
+		time.AfterFunc(10*time.Second, slow.Release)
+		get(large).Release()
+		reserved.Release()
+		if p.Lent()+p.reserve.Lent() != 0 {
+			t.Errorf("%d and %d bytes are still lent", p.Lent(), p.reserve.Lent())
+		}
+	})
+}
