@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/fsm/command"
@@ -49,6 +50,7 @@ func (c *calm) takeAway(halt func(*machine), group ...*machine) (endAbsence func
 		m.Node = nil
 		c.away[m] = true
 		if c.today != nil {
+			c.today.noteAbsence(m)
 			c.today.excuseUnsaved(m.region)
 		}
 	}
@@ -129,6 +131,7 @@ func (c *calm) disconnectSite() (end func()) {
 	})
 	for _, m := range site {
 		c.away[m] = true
+		c.today.noteAbsence(m)
 	}
 	for _, m := range site {
 		for _, other := range keepIf(c.nodes, c.isPresent) {
@@ -150,5 +153,9 @@ func (c *calm) separateNonVoters() (end func()) {
 	pair := keepIf(c.nodes, func(m *machine) bool { return !slices.Contains(c.voters, m) })
 	c.note("EVENT: the link between %s and %s is down", pair[0].name, pair[1].name)
 	c.net.Cut(pair[0].ip, pair[1].ip)
-	return c.net.HealAll
+	noticed := time.After(time.Minute) // idle links between non-voters are rarely pinged
+	return func() {
+		<-noticed
+		c.net.HealAll()
+	}
 }

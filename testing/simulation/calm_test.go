@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,34 +53,43 @@ const (
 	leastBuffers = 32 << 20
 )
 
-// In these layouts, the first node of a region votes, except b1 beside a sole voter, and d1. b1 and b2 share a store.
+// In these layouts, b2 and d2 do not vote, nor does b1 in a cluster of 2 regions. b1 and b2 share a store.
 var calmLayouts = [][]string{
 	{"a1", "b1"},
 	{"a1", "b1", "b2"},
 	{"a1", "b1", "c1"},
 	{"a1", "b1", "b2", "c1"},
 	{"a1", "b1", "b2", "w1"},
-	{"a1", "b1", "b2", "c1", "d1"},
-	{"a1", "b1", "b2", "w1", "d1"},
+	{"a1", "b1", "b2", "c1", "d2"},
+	{"a1", "b1", "b2", "w1", "d2"},
 }
 
 // TestCalm runs days of ordinary work and events, and asserts what must not happen. LOGGIA_SEED is the first seed, and
 // LOGGIA_SEEDS the number of seeds.
 func TestCalm(t *testing.T) {
-	first := seeded.Seed(t)
-	for i := range setting(t, "LOGGIA_SEEDS", 4) {
-		seed := first + uint64(i)
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestCalm$' ./testing/simulation", seed)
-			withCalm(t, seed, calmLayouts, func(c *calm) {
-				events := keepIf(calmEvents, func(e event) bool { return e.applies == nil || e.applies(c) })
-				order, work := c.rand.Perm(len(events)), c.rand.Perm(len(workloads))
-				for i := range calmDays {
-					c.runDay(workloads[work[i]], events[order[i]])
-				}
-			})
+	first, count := seeded.Seed(t), setting(t, "LOGGIA_SEEDS", 4)
+	var started atomic.Uint64
+	var lanes sync.WaitGroup
+	for range 2 { // unlike t.Parallel, this lets -failfast omit the remaining seeds
+		lanes.Go(func() {
+			for n := started.Add(1); n <= uint64(count); n = started.Add(1) {
+				seed := first + n - 1
+				t.Run(fmt.Sprint(seed), func(t *testing.T) { runCalmSeed(t, seed) })
+			}
 		})
 	}
+	lanes.Wait()
+}
+
+func runCalmSeed(t *testing.T, seed uint64) {
+	t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestCalm$' ./testing/simulation", seed)
+	withCalm(t, seed, calmLayouts, func(c *calm) {
+		events := keepIf(calmEvents, func(e event) bool { return e.applies == nil || e.applies(c) })
+		order, work := c.rand.Perm(len(events)), c.rand.Perm(len(workloads))
+		for i := range calmDays {
+			c.runDay(workloads[work[i]], events[order[i]])
+		}
+	})
 }
 
 // withCalm runs a test in a new cluster with one of the layouts, while it watches the problems of every node.

@@ -26,14 +26,13 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// No disk compresses, so these are also the stored sizes. A build fills a pack, a disk of a backfill fills all packs
-// of a small node, and the stable disk is large enough to be mistaken for a relative of a build.
+// No disk compresses, so these are also the stored sizes. A build needs more than all packs of a small node. The stable
+// disk has more than 10% of its size, so sizes alone do not show that the two are unrelated.
 const (
-	stableSize   = 2 << 20
-	fixSize      = 128 << 10 // what a fix adds to the stable disk
-	buildSize    = 9 << 20
-	backfillSize = 18 << 20
-	backfills    = 4
+	stableSize = 2 << 20
+	fixSize    = 128 << 10 // what a fix adds to the stable disk
+	buildSize  = 18 << 20
+	backfills  = 4 // builds
 )
 
 const (
@@ -47,6 +46,9 @@ const (
 	bulkLimit = 5 * time.Minute
 	// backfillTime is how long a slow store is busy at least. It writes one pack in 16 to 32 s.
 	backfillTime = 100 * time.Second
+	// inFlight is what a day's transfers may receive twice by design: each of 2 requests its last piece again if that lags.
+	// An interrupted link costs as much again, for the unfinished frames of 8 requests.
+	inFlight = 4 << 20
 	// chatterRate bounds the bytes per second of Raft, gossip and pings from one node to another.
 	chatterRate = 1 << 10
 )
@@ -73,7 +75,7 @@ func unrelatedBuilds(d *day) {
 
 func successiveBuilds(d *day) {
 	d.note("WORK: 3 builds that share most data")
-	image, shared := d.newImage(), d.newData(buildSize/2)
+	image, shared := d.newImage(), d.newData(buildSize*2/3)
 	for range 3 {
 		d.stage(image, slices.Concat(shared, d.newData(buildSize/18)))
 	}
@@ -83,7 +85,7 @@ func successiveBuilds(d *day) {
 func backfill(d *day) {
 	d.note("WORK: a backfill into a slow store")
 	for range backfills {
-		d.stage(d.newImage(), d.newData(backfillSize))
+		d.stage(d.newImage(), d.newData(buildSize))
 	}
 	store, b := d.regions[d.to].store, d.buckets[d.to]
 	store.Add(faults.Rule{Delay: time.Duration(d.rand.IntN(200)) * time.Millisecond})
@@ -105,6 +107,8 @@ type day struct {
 	bulk    []v1.Version
 	started time.Time // when d.to became a target of bulk
 	fixed   bool
+
+	interrupted bool // a node of either region went away during the work
 
 	unique            int64 // the bytes that d.to lacks
 	unsaved           int64 // what a node of d.to had received, and not yet stored when it stopped
@@ -141,7 +145,7 @@ func (d *day) inbound() (bytes, links int64) {
 func (d *day) slowLink() {
 	if d.oneIn(2) {
 		d.note("the link has a limit")
-		limit := v1.LimitRequest{From: d.from, To: d.to, Rate: "128KiB/s"}
+		limit := v1.LimitRequest{From: d.from, To: d.to, Rate: "256KiB/s"}
 		d.update("set a limit", func(ctx context.Context, s *session) error {
 			_, err := s.PutLimit(ctx, limit)
 			return err
@@ -159,7 +163,7 @@ func (d *day) slowLink() {
 			}
 		}
 	}
-	shape(simnet.Shape{Rate: 64 << 10, Delay: 100 * time.Millisecond})
+	shape(simnet.Shape{Rate: 96 << 10, Delay: 100 * time.Millisecond})
 	d.speedUp = func() { shape(simnet.Shape{}) }
 }
 
@@ -207,6 +211,11 @@ func (d *day) releaseFix() {
 	d.note("the fix took %.1f s", time.Since(released).Seconds())
 }
 
+// noteAbsence records that a node is going away.
+func (d *day) noteAbsence(m *machine) {
+	d.interrupted = d.interrupted || !d.started.IsZero() && (m.region == d.from || m.region == d.to)
+}
+
 // excuseUnsaved allows a region to receive again what was only in memory when one of its nodes stopped.
 func (d *day) excuseUnsaved(region string) {
 	if region == d.to {
@@ -226,7 +235,10 @@ func (d *day) finish() {
 	}
 	delivered, links := d.inbound()
 	delivered -= d.delivered
-	allowed := d.unique*115/100 + d.unsaved + links*chatterRate*int64(time.Since(d.began).Seconds())
+	allowed := d.unique*110/100 + inFlight + d.unsaved + links*chatterRate*int64(time.Since(d.began).Seconds())
+	if d.interrupted {
+		allowed += inFlight
+	}
 	balance := fmt.Sprintf("%s received %d KiB for %d KiB; %d KiB are allowed", d.to, delivered>>10, d.unique>>10, allowed>>10)
 	d.note("%s", balance)
 	if delivered > allowed || delivered < d.unique {
@@ -311,7 +323,7 @@ func (c *calm) publishIn(region string, v v1.Version, data servetest.Disk, more 
 
 // awaitComplete returns the state of a version in a region as an error, unless it is complete within the limit.
 func (c *calm) awaitComplete(limit time.Duration, v v1.Version, region string) error {
-	for end := time.Now().Add(limit); ; c.pause(1, 1) {
+	for end := time.Now().Add(limit); ; <-time.After(time.Second) {
 		err := c.try(c.operator, c.nodesOf(region)[0], func(ctx context.Context, s *session) error {
 			status, err := s.VersionStatus(ctx, v.Gallery, v.Image, v.Name)
 			i := slices.IndexFunc(status.Regions, func(r v1.RegionStatus) bool { return r.Region == region })

@@ -75,7 +75,7 @@ const (
 	keyCacheTTL = 20 * time.Second
 )
 
-// found bootstraps a cluster. Each node is named by its region and a number.
+// found bootstraps a cluster. Each node is named by its region and a number. Those with the number 1 join as voters.
 func found(t *testing.T, seed uint64, names ...string) *cluster {
 	t.Helper()
 	return foundWith(t, seed, func(*machine, *region) {}, names...)
@@ -93,6 +93,8 @@ func foundWith(t *testing.T, seed uint64, adjust func(*machine, *region), names 
 		seat := "standby"
 		if c.regions[m.region] == nil {
 			c.regions[m.region] = &region{store: faults.New(memory.New(time.Now, 1<<40)), person: c.net.Host(fmt.Sprintf("10.0.1.%d", i+1))}
+		}
+		if name[1:] == "1" {
 			seat = "voter"
 		}
 		flags := map[string]string{"data": filepath.Join(c.dir, name), "region": m.region, "listen": m.ip + ":" + apiPort, "gossip-listen": fmt.Sprintf("%s:%d", m.ip, rumours),
