@@ -53,7 +53,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test test-repeat cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: simulate-liveness test-wan simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
+.PHONY: simulate-calm simulate-liveness test-wan simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: generate test-emulated docs manual lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
@@ -258,7 +258,7 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, about FUZZTOTAL in a
 
 SIMULATE := $(GO) test -tags full -vet=off -count=1 -timeout 0 ./testing/simulation
 
-simulate: simulate-model simulate-stores simulate-liveness ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 200, 300 and 200)
+simulate: simulate-model simulate-stores simulate-liveness simulate-calm ## simulate clusters in virtual time, with new seeds (N of each kind; default: 200, 300, 200 and 100)
 
 simulate-model:
 	@LOGGIA_SEEDS=$(or $(N),200) $(SIMULATE) -run '^TestModel$$'
@@ -271,10 +271,14 @@ simulate-stores:
 simulate-liveness:
 	@LOGGIA_SEEDS=$(or $(N),200) $(SIMULATE) -run '^TestLiveness'
 
+simulate-calm:
+	@LOGGIA_SEEDS=$(or $(N),100) $(SIMULATE) -run '^TestCalm'
+
 # The seeds are fixed, so that a failure is most likely due to the change under test.
-test-simulation: ## three seeds each of the reference model, of silent faults in stores and of liveness, and one of restores
+test-simulation: ## three seeds each of the reference model, of silent faults in stores and of liveness, four of ordinary days, and one of restores
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=3 $(GO_TEST) -tags full -run '^Test(Model|SilentFaults|Liveness.*)$$' ./testing/simulation 2>&1 | $(BIN)/testreport
+	@set -o pipefail; LOGGIA_SEED=4 LOGGIA_SEEDS=4 $(GO_TEST) -tags full -run '^TestCalm' ./testing/simulation 2>&1 | $(BIN)/testreport
 	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=1 $(GO_TEST) -tags full -run '^TestRestoreOfAnyAge$$' ./testing/simulation 2>&1 | $(BIN)/testreport
 
 planted: test-mutation

@@ -15,8 +15,8 @@ func reportUnbiased(ctx context.Context, selected []bug, seeds int) error {
 	env := []string{"LOGGIA_SEED=1", "LOGGIA_SEEDS=" + strconv.Itoa(seeds), "LOGGIA_STEPS=", "LOGGIA_OFTEN="}
 	for _, b := range selected {
 		tests := "^Test(Model|SilentFaults)$"
-		if b.tests == livenessTest { // the others heal every fault
-			tests = livenessTest
+		if b.tests == livenessTest || b.tests == calmTests { // the others heal every fault, and accept every alarm
+			tests = b.tests
 		}
 		out, failed, err := b.goTest(ctx, env, "-timeout=0", "-run", tests, "./testing/simulation")
 		if err != nil {
@@ -37,6 +37,9 @@ func reportUnbiased(ctx context.Context, selected []bug, seeds int) error {
 func failedSeed(out string) (string, error) {
 	if m := regexp.MustCompile(`--- FAIL: (\w+)/(\d+)`).FindStringSubmatch(out); m != nil {
 		return fmt.Sprintf("`%s`, seed %s", m[1], m[2]), nil
+	}
+	if m := regexp.MustCompile(`--- FAIL: (TestCalm\w+)`).FindStringSubmatch(out); m != nil {
+		return "`" + m[1] + "`", nil
 	}
 	if strings.Contains(out, "panic: ") {
 		return "A panic", nil

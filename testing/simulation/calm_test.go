@@ -22,6 +22,7 @@ import (
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/seeded"
+	"loggia/testing/harness/simnet"
 )
 
 const (
@@ -233,6 +234,22 @@ func (c *calm) awaitQuietExcept(isLasting func(sighting) bool) {
 			c.report(alarmsAreTrue, "%s still lists problems: %v", m.name, err)
 		}
 	}
+}
+
+// A node restarts beside a catalog that has changed meanwhile. Raft's backoff makes it wait for up to 10 s by chance, and
+// here for at least 6 s.
+func TestCalmRestartBesideANewerCatalog(t *testing.T) {
+	withCalm(t, 1, [][]string{{"a1", "b1", "b2"}}, func(c *calm) {
+		m := c.nodes[2]
+		end := c.restart(m)
+		c.publishSmall()
+		c.pause(30, 30)
+		c.net.Filter(c.leader.ip, m.ip, dropStreams)
+		end()
+		c.pause(6, 6)
+		c.net.Filter(c.leader.ip, m.ip, simnet.Filter{})
+		c.awaitQuiet()
+	})
 }
 
 // A recovery is no ordinary event, but the start of the second survivor is. The leader needs a moment to reach that node,
