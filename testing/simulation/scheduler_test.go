@@ -111,8 +111,9 @@ func TestSchedulerPassesAFrozenSourceStore(t *testing.T) {
 func TestSchedulerPassesASlowLink(t *testing.T) {
 	withoutSpareMemory(t, []string{"a1", "b1", "c1"}, func(c *deltaCluster) {
 		c.slowLinkToB("c")
+		third := c.begin(c.smallDisk(), "c")
 		c.sendTwoDisksToB("c")
-		third := c.backfillB(c.begin(c.smallDisk(), "c"))
+		c.backfillB(third)
 		<-time.After(20 * time.Second)
 		c.awaitReplica(3*time.Second, c.begin(c.smallDisk(), "a", "b"), "b", "Completed", "")
 		c.awaitWait(0, third, "behind 2 transfers from c")
@@ -197,6 +198,18 @@ func TestSchedulerLetsASmallFixPassUnrelatedBytes(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSchedulerLetsAFixPassThatNoAliasNames(t *testing.T) {
+	withoutSpareMemory(t, []string{"a1", "b1"}, func(c *deltaCluster) {
+		base := c.newDisk(2)
+		c.publish(base, "a", "b")
+		c.slowLinkToB("a")
+		c.sendTwoDisksToB("a")
+		<-time.After(5 * time.Second)
+		fix := c.backfillB(c.begin(slices.Concat(base, c.smallDisk()), "a"))
+		c.awaitReplica(20*time.Second, fix, "b", "Completed", "") // the others need 60 s
+	})
 }
 
 func TestSchedulerSendsALongBackfillOnce(t *testing.T) {

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"slices"
+	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -44,6 +45,16 @@ func (b *backlog) rank(r *gallery.Replica) int {
 		return r.Priority.Rank()
 	}
 	return withdrawnRank
+}
+
+// created returns when the newest version was published that needs a replica. It is zero for that of a snapshot.
+func (b *backlog) created(r *gallery.Replica) (newest time.Time) {
+	for _, row := range b.view.VersionsOfDisk(r.Key.Disk) {
+		if _, targeted := row.Publishing.Target(b.region); targeted && row.Created.After(newest) {
+			newest = row.Created
+		}
+	}
+	return newest
 }
 
 // isRelease reports whether an alias is moving to a version with the replica's disk.

@@ -224,7 +224,7 @@ func (p *planner) askAboutSharedData(r *demand) waitReason {
 // whole backfill have been measured.
 func (p *planner) listMeasurements() {
 	slices.SortStableFunc(p.questions, func(a, b question) int {
-		awaitedA, awaitedB := a.r.release || a.r.fix, b.r.release || b.r.fix
+		awaitedA, awaitedB := a.r.awaitedBeside(a.other), b.r.awaitedBeside(b.other)
 		if awaitedA && awaitedB {
 			return cmp.Or(cmp.Compare(b.r.rank, a.r.rank), b.r.wanted.Compare(a.r.wanted))
 		}
@@ -326,7 +326,7 @@ func (p *planner) givesWay(r *demand) waitReason {
 		}
 	}
 	// Senders divide an inbound limit equally, whatever the priorities of their transfers.
-	goesFirst := func(other *demand) bool { return other.rank > r.rank && sameLimit(other) && r.queuesBehind(other) }
+	goesFirst := func(other *demand) bool { return other.rank > r.rank && sameLimit(other) && p.takesSlot(other, r) }
 	if p.countAhead(goesFirst) >= linkSlots {
 		return waitPriority
 	}
@@ -340,7 +340,13 @@ func (p *planner) hasSlot(r *demand) bool {
 }
 
 func (p *planner) taken(r *demand, link gallery.RegionName) int {
-	return p.countAhead(func(other *demand) bool { return other.uses(link) && r.queuesBehind(other) })
+	return p.countAhead(func(other *demand) bool { return other.uses(link) && p.takesSlot(other, r) })
+}
+
+// takesSlot reports whether a replica takes a slot from r. One that is being measured may not start at all, so it
+// interrupts no job.
+func (p *planner) takesSlot(other, r *demand) bool {
+	return r.queuesBehind(other) && (r.phase == waiting || slices.Contains(p.jobs, other))
 }
 
 // countAhead counts among the visited jobs of this node.
@@ -381,17 +387,24 @@ func (p *planner) findRoom(r *demand) (victim *demand, why waitReason) {
 	yields := func(j *demand) bool {
 		secondOfLink := idleLink && !p.isAloneOnALink(j)
 		secondOfStore := idleStore && j.storeBound && count(p.jobs, j.sameStore) > 1
-		return j.rank == r.rank && !j.manyTries && (secondOfLink || secondOfStore || r.outruns(j))
+		return j.rank == r.rank && !j.manyTries && (secondOfLink || secondOfStore || p.displaces(r, j))
 	}
 	victim = cmp.Or(
 		p.leastUrgent((*demand).stalled),
 		p.leastUrgent(func(j *demand) bool { return j.rank < r.rank || j.hangs() && !j.sameStore(r) }),
-		p.leastUrgent(func(j *demand) bool { return yields(j) && !j.outruns(r) }),
+		p.leastUrgent(func(j *demand) bool { return yields(j) && !j.muchSmaller(r) }),
 	)
 	if victim == nil {
 		return nil, waitMemory
 	}
 	return victim, noWait
+}
+
+// displaces reports whether a small release takes the memory of a large job. It waits instead if a job of its own size
+// is already passing that one, or a stream of small releases would stop all large jobs.
+func (p *planner) displaces(r, large *demand) bool {
+	passing := func(j *demand) bool { return j.outruns(large) && r.competesWith(j) && r.queuesBehind(j) }
+	return r.outruns(large) && !slices.ContainsFunc(p.jobs, passing)
 }
 
 // isAloneOnALink reports whether r has a link that no other job of this node uses.

@@ -33,11 +33,13 @@ var traits = map[string]func(*demand){
 	"evicted":   func(r *demand) { r.evicted = true },
 	"retried":   func(r *demand) { r.manyTries = true },
 	"fix":       func(r *demand) { r.fix = true },
+	"new":       func(r *demand) { r.created = r.wanted },
 	"twin":      lacks(0, 64),
 	"cousin":    lacks(62, 64), // shares 3% with a twin
 	"part":      lacks(0, 8),
 	"alien":     lacks(100, 64),
 	"small":     lacks(200, 1),
+	"small2":    lacks(201, 1),
 	"unknown":   func(r *demand) { r.size, r.most = 64<<20, 64<<20 },
 	"begun":     func(r *demand) { r.missing.bytes, r.least = 32<<20, 32<<20 },
 	"failed":    func(r *demand) { r.unmeasurable = true },
@@ -174,6 +176,10 @@ func TestDecide(t *testing.T) {
 		{"a lone build is not measured", usual, "a w unknown", "start a"},
 		{"a second one is, and keeps its slot", usual, "a w unknown runs, b w unknown, c w unknown",
 			"b" + checking + "; c" + behind + "; measure b; measure a"},
+		{"but interrupts no job yet", usual, "a w twin runs high, b w alien runs, c w unknown high",
+			"c" + checking + "; measure c"},
+		{"nor under an inbound limit", limited, "a w twin runs high, b s alien runs, c w unknown high",
+			"c" + checking + "; measure c"},
 		{"a failed measurement holds nothing back", usual, "a w twin runs, b w unknown failed", "start b"},
 		{"a backfill is not measured to its end", usual, "a w twin runs, b w twin, c w twin, d w twin, e w twin, f w unknown",
 			"b" + shared + "; c" + shared + "; d" + shared + "; e" + shared + "; f: behind 5 transfers from w"},
@@ -183,6 +189,12 @@ func TestDecide(t *testing.T) {
 			"start c; measure b; measure a"},
 		{"it takes memory", small, "a w twin runs, b w alien runs, c w small release", "stop b; start c"},
 		{"and does not give it back", small, "a w twin runs, c w small release runs, b s alien release", "stop a; start b"},
+		{"a stream of them leaves a large job running", small, "a w twin runs, b w small release runs, c w small2 release",
+			"c" + memory},
+		{"a later version needs no alias", usual, "a w twin runs, b w alien runs, c w small new", "start c"},
+		{"and is measured for that", usual, "a w twin runs, b w alien runs, c w unknown new", "c" + behind + "; measure c"},
+		{"a larger one does not take its memory", small, "a w twin runs, b w small new runs, c s alien", "stop a; start c"},
+		{"a backfill is not measured", usual, "a w twin runs, b w alien runs, c w unknown", "c" + behind},
 		{"it does not pass a priority", usual, "a w twin runs high, b w alien runs high, c w small release", "c" + behind},
 		{"a release that is not small queues", usual, "a w small runs, b w twin runs, c w alien release", "c" + behind},
 		{"the latest release is measured first", usual, "a w twin runs, b w alien runs, c w unknown release, d w unknown release",
@@ -239,7 +251,7 @@ func TestDecisionsSettle(t *testing.T) {
 				phase = pick("", "runs", "runs", "stalls", "hangs", "writes")
 			}
 			items = append(items, fmt.Sprintln(i, pick("w", "s", "n", "w+s", "s+n", "here", "x down"), phase,
-				pick("", "", "high", "low", "withdrawn"), pick("", "twin", "part", "alien", "small"), pick("", "release"), pick("", "store2")))
+				pick("", "", "high", "low", "withdrawn"), pick("", "twin", "part", "alien", "small"), pick("", "release", "new"), pick("", "store2")))
 		}
 		s.demands = parseDemands(strings.Join(items, ","))
 		epoch := uint64(0)

@@ -36,9 +36,10 @@ const (
 type demand struct {
 	key      gallery.ReplicaKey
 	phase    phase
-	rank     int  // that of its priority, or withdrawnRank
-	release  bool // "latest" or a channel is moving to it
-	fix      bool // it is no release, but hosts would get it before the newer version that they are moving to
+	rank     int       // that of its priority, or withdrawnRank
+	release  bool      // "latest" or a channel is moving to it
+	fix      bool      // it is no release, but hosts would get it before the newer version that they are moving to
+	created  time.Time // of the newest version that the region needs it for
 	wanted   time.Time
 	tieBreak uint64
 	after    []gallery.ReplicaKey // the replicas of newer releases, which should arrive first
@@ -147,12 +148,24 @@ const (
 // measurable reports whether a measurement would tell more about the replica.
 func (r *demand) measurable() bool { return !r.missing.done && !r.unmeasurable }
 
-// awaitedLike reports whether hosts wait for r, and it ranks no lower than the other replica.
-func (r *demand) awaitedLike(other *demand) bool { return (r.release || r.fix) && r.rank >= other.rank }
+// awaitedBeside reports whether somebody probably waits for r while the other replica is under way. No alias shows that
+// for a version that is tested before its release, or that fixes an old branch, so a later publication counts too.
+func (r *demand) awaitedBeside(other *demand) bool {
+	return r.release || r.fix || r.created.After(other.wanted)
+}
 
-// outruns reports whether r is a release or a fix that is so much smaller than another replica that it never waits for it.
+// awaitedLike reports whether r is awaited, and ranks no lower than the other replica.
+func (r *demand) awaitedLike(other *demand) bool {
+	return r.awaitedBeside(other) && r.rank >= other.rank
+}
+
+// outruns reports whether r is awaited, and so much smaller than another replica that it never waits for it.
 func (r *demand) outruns(other *demand) bool {
-	return r != other && r.awaitedLike(other) && other.least >= minSharedBytes && smallFactor*r.most <= other.least
+	return r != other && r.awaitedLike(other) && r.muchSmaller(other)
+}
+
+func (r *demand) muchSmaller(other *demand) bool {
+	return other.least >= minSharedBytes && smallFactor*r.most <= other.least
 }
 
 // mayOutrun reports whether measurements could show that r outruns the other replica.

@@ -19,6 +19,9 @@ func TestSilentMeasurementHoldsNothingBack(t *testing.T) {
 			upload := controllertest.Completion(r.OpenUpload("a", 1<<20), disk(n), digest.Of([]byte{byte(n)}))
 			upload.Data, upload.Stored = 1<<20, 1<<20
 			r.Do(upload)
+			r.Do(&command.VersionPut{Version: controllertest.Version(n, "a")})
+		}
+		for n := 1; n <= 20; n++ { // a backfill
 			r.Do(&command.VersionPut{Version: r.version(n, "")})
 			time.Sleep(time.Second)
 		}

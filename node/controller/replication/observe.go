@@ -126,6 +126,7 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r.rank = o.backlog.rank(row)
 	r.release = o.backlog.isRelease(row)
 	r.fix = o.backlog.isFix(row)
+	r.created = o.backlog.created(row)
 	r.target = row.Repository()
 	var stored int64
 	if disk := o.v.Disk(row.Key.Disk); disk != nil {
