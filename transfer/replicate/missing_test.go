@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"context"
+	"encoding/binary"
 	"slices"
 	"sync"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
+	"loggia/transfer/serve/servetest"
 )
 
 // Measure finds what Run downloads, and a second Measure and Run reuse its nodes.
@@ -48,6 +50,47 @@ func TestMeasureAgreesWithRun(t *testing.T) {
 	}
 	w.to.Finish(out, w.v1)
 	w.to.Check(w.v1, w.d1)
+}
+
+// scatteredDisk has one piece in each MiB: a few bytes that differ from all others, and then a hole.
+type scatteredDisk struct{ pieces int64 }
+
+func (d scatteredDisk) Size() int64 { return d.pieces << 20 }
+
+func (d scatteredDisk) NextData(off int64) (start, end int64, err error) {
+	start = min((off+1<<20-1)>>20<<20, d.Size())
+	return start, min(start+8, d.Size()), nil
+}
+
+func (d scatteredDisk) ReadAt(p []byte, off int64) (int, error) {
+	clear(p)
+	if off%(1<<20) == 0 {
+		binary.BigEndian.PutUint64(p, uint64(off)+1)
+	}
+	return len(p), nil
+}
+
+func TestComparisonEndsAtItsLimit(t *testing.T) {
+	from, to := servetest.New(t, servetest.Memory()), servetest.New(t, servetest.Memory())
+	params := servetest.Params()
+	params.HoleBlock = 4 << 10
+	disk := from.Publish(scatteredDisk{maxOpen + 100}, params)
+	o := optionsFor(t, to, disk, &progressChecker{t: t}, newRegionSource("a", from, to))
+	var frames int
+	o.Missing = func([]chunk.Ref, int64) { frames++ }
+	view := to.View()
+	if _, whole, err := Measure(t.Context(), view, o); err != nil || whole || frames != maxOpen {
+		t.Fatalf("%d frames, whole: %v, %v", frames, whole, err)
+	}
+
+	frames = 0
+	var results []bool
+	o.Compared = func(whole bool) { results = append(results, whole) }
+	out := to.Writer(view)
+	if err := Run(t.Context(), NewTarget(view, out), o); err != nil || frames != maxOpen || !slices.Equal(results, []bool{false}) {
+		t.Fatalf("the run reported %d frames and %v: %v", frames, results, err)
+	}
+	to.Finish(out, disk)
 }
 
 // pausingTarget accepts nothing for 20 s after each 4 MiB, like a writer whose packs wait for a slow store.
