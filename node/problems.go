@@ -34,7 +34,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			p.region.manager,
 			p.region.uploads,
 			p.region.catalogs,
-			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live},
+			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live, Clock: n.clock},
 		},
 		Members: &status.MemberProblems{
 			Self:    n.id.Node,

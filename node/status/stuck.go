@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/printable"
+	"loggia/internal/steady"
 	"loggia/node/health"
 	"loggia/node/raftclient"
 )
@@ -19,14 +20,19 @@ const (
 	stuckBytes   = 256 << 10
 )
 
+// queuedAfter is how long a retry may be overdue before the replica is taken to wait for other transfers.
+const queuedAfter = 5 * time.Second
+
 // StuckReplicas finds the replicas of a region that come no further. A transfer's rate cannot tell, because each retry
 // receives a few bytes. It is not safe for concurrent use.
 type StuckReplicas struct {
 	Region gallery.RegionName
 	State  raftclient.State
 	Own    *Registry
+	Clock  steady.Source
 
-	marks map[gallery.ReplicaKey]progressMark
+	marks    map[gallery.ReplicaKey]progressMark
+	advanced time.Time // when any replica last grew
 }
 
 // progressMark is the furthest that any attempt at a replica has come.
@@ -35,6 +41,13 @@ type progressMark struct {
 	reached time.Time
 	retries int    // of the running attempt, at the last check
 	failure string // the latest since then, if any
+}
+
+// isQueued reports whether a replica could be retried, but waits while others grow. Its last error then says nothing
+// about the present.
+func (s *StuckReplicas) isQueued(r *gallery.Replica) bool {
+	overdue := r.Claim == nil && s.Clock.Now().Sub(r.NextRetry) > queuedAfter
+	return overdue && time.Since(s.advanced) < stuckTimeout
 }
 
 // Problems implements health.Source.
@@ -55,11 +68,16 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 
 		d := running[Key{string(r.Key.Disk), r.Key.Slot}]
 		mark, known := s.marks[r.Key]
-		if bytes := max(d.Have+d.Sent, r.Progress.Have+r.Progress.Sent); !known || bytes >= mark.bytes+stuckBytes {
+		bytes := max(d.Have+d.Sent, r.Progress.Have+r.Progress.Sent)
+		switch {
+		case !known || s.isQueued(r):
+			mark = progressMark{bytes: max(bytes, mark.bytes), reached: time.Now()}
+		case bytes >= mark.bytes+stuckBytes:
 			mark = progressMark{bytes: bytes, reached: time.Now()}
-		} else if r.Claim == nil {
+			s.advanced = mark.reached
+		case r.Claim == nil:
 			mark.failure = r.LastError
-		} else if d.Retries > mark.retries {
+		case d.Retries > mark.retries:
 			mark.failure = "requests to " + cmp.Or(d.Source, "the source") + " fail or stall"
 		}
 		mark.retries = d.Retries

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/fsm/command"
@@ -249,6 +250,27 @@ func TestCalmRestartBesideANewerCatalog(t *testing.T) {
 		c.pause(6, 6)
 		c.net.Filter(c.leader.ip, m.ip, simnet.Filter{})
 		c.awaitQuiet()
+	})
+}
+
+// Replicas fail while their source restarts. Afterwards most of them wait for a slot, and still have that error.
+func TestCalmQueueAfterARestart(t *testing.T) {
+	withCalm(t, 1, [][]string{layoutOfThree}, func(c *calm) {
+		d := c.beginDay(func(d *day) {
+			for range 4 {
+				d.stage(d.newImage(), d.newData(5<<20))
+			}
+			d.update("set a limit", func(ctx context.Context, s *session) error {
+				_, err := s.PutLimit(ctx, v1.LimitRequest{To: d.to, Rate: "64KiB/s"})
+				return err
+			})
+		})
+		end := c.restart(c.nodesOf(d.from)[0])
+		c.pause(5, 5)
+		d.startWork()
+		c.pause(40, 40)
+		end()
+		c.pause(120, 120)
 	})
 }
 
