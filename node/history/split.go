@@ -107,6 +107,13 @@ func (g *Guard) originalContinues() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(g.rivals)), func(r rival) bool { return r.Continues })
 }
 
+// HeldBySplit reports whether the node holds its requests because it belongs to a recovered non-voter's cluster, and is
+// neither stopped nor removed.
+func (g *Guard) HeldBySplit() bool {
+	level, _ := g.hold()
+	return level == refusing && g.recordOf(g.generation()).HeldBy != nil
+}
+
 // Split returns the second cluster that this node knows of, or nil.
 func (g *Guard) Split() *Split {
 	v := g.o.State.View()
@@ -144,7 +151,7 @@ func (g *Guard) Split() *Split {
 func describeSplit(s *successor, a assessment, successorPlace, originalPlace string) *Split {
 	split := &Split{Restored: s.Node == ""}
 	kind := "recovered"
-	split.Advice = recoveredAdvice(s.Node)
+	split.Advice = recoveredAdvice(s.Node, s.NonVoter && a.Ran)
 	if split.Restored {
 		kind = "restored"
 		split.Advice = "If it is a drill, stop the restored cluster when you are done. If it replaces the original, stop all nodes " +
@@ -156,10 +163,17 @@ func describeSplit(s *successor, a assessment, successorPlace, originalPlace str
 	return split
 }
 
-func recoveredAdvice(recovered gallery.NodeID) string {
-	return fmt.Sprintf("To keep the original, stop the recovered cluster's nodes, run loggia members remove %s on the original, and "+
-		"join them again with empty data directories and stores. To keep the recovered one, stop all nodes of both, run "+
-		"loggia operator recover --yes on that node again, and start its cluster.", recovered)
+// recoveredAdvice names a second recovery only for a cluster that holds its requests. Any other needs none, and may have
+// a quorum, beside which the command refuses.
+func recoveredAdvice(recovered gallery.NodeID, held bool) string {
+	advice := fmt.Sprintf("To keep the original, stop the recovered cluster's nodes. On the original, remove them (loggia members "+
+		"remove %s) and their stores, and join them again with empty data directories and stores. To keep the recovered one, stop "+
+		"the original's nodes, and move their data directories away.", recovered)
+	if held {
+		advice += " Then stop the recovered nodes too, run loggia operator recover --hold-downloads --yes on the same node as " +
+			"before, and start them."
+	}
+	return advice
 }
 
 func (r *rival) holdReason() error {

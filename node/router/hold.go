@@ -13,11 +13,22 @@ import (
 // Hold decides whether the node may act on its state.
 type Hold interface {
 	Admit(context.Context) error
+	// HeldBySplit reports whether the node is on hold until an operator ends one of two clusters.
+	HeldBySplit() bool
 }
 
 // diagnosticPaths can be read during a hold, so that an operator can find its cause.
 var diagnosticPaths = []string{
 	"/livez", "/readyz", "/pullz", "/metrics", "/v1/status", "/v1/members", "/v1/region-links", "/v1/raft/peers",
+}
+
+// readableDuringHold also passes the activity log of a split cluster, from which the operator decides which side to keep.
+// An outdated node withholds that log, because it may not know that a token was revoked.
+func (rt *Router) readableDuringHold(r *http.Request) bool {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		return false
+	}
+	return slices.Contains(diagnosticPaths, r.URL.Path) || r.URL.Path == "/v1/activity" && rt.o.Hold.HeldBySplit()
 }
 
 // unlessHeld refuses the requests of all APIs while the node is on hold, as when it has proof that its state is outdated.
@@ -27,7 +38,7 @@ func (rt *Router) unlessHeld(next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var err error
-		if read := r.Method == http.MethodGet || r.Method == http.MethodHead; !read || !slices.Contains(diagnosticPaths, r.URL.Path) {
+		if !rt.readableDuringHold(r) {
 			err = rt.o.Hold.Admit(r.Context())
 		}
 		switch {

@@ -81,6 +81,17 @@ func (c *cluster) checkReports(kind *health.Kind, text string, regions ...string
 	}
 }
 
+// checkAdvisesRecovery checks whether a split's advice has a second recovery, which must not release revoked versions.
+func (c *cluster) checkAdvisesRecovery(want bool, regions ...string) {
+	c.t.Helper()
+	for _, region := range regions {
+		advice := c.problemOfKind(region, health.SplitCluster).Advice
+		if strings.Contains(advice, "operator recover") != want || strings.Contains(advice, "--hold-downloads") != want {
+			c.t.Fatalf("region %s advises: %s", region, advice)
+		}
+	}
+}
+
 func (c *cluster) checkDoesNotReport(kind *health.Kind, regions ...string) {
 	c.t.Helper()
 	for _, region := range regions {
@@ -112,6 +123,13 @@ func TestRecoveredNonVoterHolds(t *testing.T) {
 		c.supervise(40*time.Second, c.nodes...)
 		c.checkReports(health.SplitCluster, "original has: none. Changes that only the recovered one has: 2 ", "a", "d")
 		c.checkHolds(site, "recovered from a non-voter")
+		c.asUserIn("d", func(cl *client.Client) {
+			page, err := cl.Activity(c.t.Context(), v1.ActivityQuery{})
+			if err != nil || !strings.Contains(fmt.Sprint(page), "extra1") {
+				c.t.Fatalf("the held site does not list its own changes: %v, %v", page, err)
+			}
+		})
+		c.checkAdvisesRecovery(true, "a", "d")
 		c.revokeIn("a", e)
 		c.checkReports(health.SplitCluster, "original has: 1 (latest: Microsoft.Compute/galleries/images/versions/revoke", "b", "d")
 
@@ -187,6 +205,7 @@ func TestRecoveredVoterBesideARunningQuorum(t *testing.T) {
 					return
 				}
 				c.checkReports(health.SplitCluster, "versions/revoke", "a", "b", "c")
+				c.checkAdvisesRecovery(false, "a", "c")
 				c.checkUnharmed(c.nodes...)
 				c.checkWithholds(e, "a", "b")
 			})
