@@ -14,6 +14,7 @@ type backlog struct {
 	view   *state.View
 	region gallery.RegionName
 	seen   map[gallery.ImageRef]bool
+	users  map[gallery.DiskID][]*gallery.ImageVersion
 	// targets has the disks of the versions that an alias is moving to.
 	targets map[gallery.DiskID]bool
 	// steps has the disks of the versions that an alias would name on its way, with the versions that it is moving to.
@@ -28,10 +29,21 @@ func newBacklog(v *state.View, region gallery.RegionName) *backlog {
 		view:    v,
 		region:  region,
 		seen:    map[gallery.ImageRef]bool{},
+		users:   map[gallery.DiskID][]*gallery.ImageVersion{},
 		targets: map[gallery.DiskID]bool{},
 		fixes:   map[gallery.DiskID]bool{},
 		steps:   map[gallery.DiskID][]*gallery.ImageVersion{},
 	}
+}
+
+// versionsOf returns the versions that use a disk.
+func (b *backlog) versionsOf(disk gallery.DiskID) []*gallery.ImageVersion {
+	users, known := b.users[disk]
+	if !known {
+		users = b.view.VersionsOfDisk(disk)
+		b.users[disk] = users
+	}
+	return users
 }
 
 // rank returns the rank of a replica's priority, or withdrawnRank.
@@ -41,7 +53,7 @@ func (b *backlog) rank(r *gallery.Replica) int {
 		return targeted && b.view.Revocation(row.Ref) == nil
 	}
 	located := func(row *gallery.Snapshot) bool { return row.Location == b.region }
-	if slices.ContainsFunc(b.view.VersionsOfDisk(r.Key.Disk), offered) || slices.ContainsFunc(b.view.SnapshotsOfDisk(r.Key.Disk), located) {
+	if slices.ContainsFunc(b.versionsOf(r.Key.Disk), offered) || slices.ContainsFunc(b.view.SnapshotsOfDisk(r.Key.Disk), located) {
 		return r.Priority.Rank()
 	}
 	return withdrawnRank
@@ -49,7 +61,7 @@ func (b *backlog) rank(r *gallery.Replica) int {
 
 // created returns when the newest version was published that needs a replica. It is zero for that of a snapshot.
 func (b *backlog) created(r *gallery.Replica) (newest time.Time) {
-	for _, row := range b.view.VersionsOfDisk(r.Key.Disk) {
+	for _, row := range b.versionsOf(r.Key.Disk) {
 		if _, targeted := row.Publishing.Target(b.region); targeted && row.Created.After(newest) {
 			newest = row.Created
 		}
@@ -97,7 +109,7 @@ func (b *backlog) newerReleases(r *gallery.Replica) (out []gallery.ReplicaKey) {
 
 // load evaluates the aliases of the definitions that use a disk.
 func (b *backlog) load(disk gallery.DiskID) {
-	for _, user := range b.view.VersionsOfDisk(disk) {
+	for _, user := range b.versionsOf(disk) {
 		image := user.Ref.ImageRef
 		if b.seen[image] {
 			continue

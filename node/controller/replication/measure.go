@@ -156,7 +156,6 @@ func (l *Loop) startMeasurement(ctx context.Context, r *demand, m *measurement, 
 	timeout := time.AfterFunc(stallTime, fail)
 	ctx = peer.WithArrivals(ctx, func(int) { timeout.Reset(stallTime) })
 	work.Go(func() {
-		defer l.Poke()
 		defer cancel()
 		nodes, whole, err := l.compare(ctx, r.key, earlier, func(chunks []chunk.Ref, stored int64) {
 			timeout.Reset(stallTime)
