@@ -24,6 +24,7 @@ type Location struct {
 	source source
 	frame  uint32
 	inPack uint32 // the pack's number in its segment, if source is a Segment
+	first  uint32 // the number of the frame's first chunk record, if source is a Segment
 }
 
 func (l Location) In() Pack { return Pack{Kind: l.Kind, Epoch: l.Epoch, ID: l.Pack, Size: l.PackSize} }
@@ -41,6 +42,7 @@ func (l Location) Holding(refs []chunk.Ref) Location {
 	l.source = known(refs)
 	l.frame = 0
 	l.inPack = 0
+	l.first = 0
 	return l
 }
 

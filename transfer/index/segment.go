@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 
 	"loggia/internal/digest"
@@ -161,32 +162,66 @@ type without struct {
 func (w without) Lookup(id chunk.ID) (Location, bool, error) { return w.lookup(id, w.bad) }
 
 // lookup finds a chunk, skipping the packs for which bad returns true. bad may be nil.
-func (s *Segment) lookup(id chunk.ID, bad func(Pack) bool) (Location, bool, error) {
-	b := bucket(id, s.head.bits())
-	tag := tagOf(id)
+func (s *Segment) lookup(id chunk.ID, bad func(Pack) bool) (loc Location, ok bool, err error) {
 	r := s.scratch()
 	defer s.scratchPool.Put(r)
 	if loc, ok, err := s.findInLastFrame(r, id); err != nil || ok && (bad == nil || !bad(loc.In())) {
 		return loc, ok, err
 	}
+	err = s.candidateFrames(r, id, func(frame uint32) (bool, error) {
+		at, found, err := s.locate(r, id, frame)
+		if found && (bad == nil || !bad(at.In())) {
+			loc, ok = at, true
+		}
+		return !ok, err
+	})
+	return loc, ok, err
+}
+
+// Records calls fn for each chunk record of id, with its number in the order of Packs and the pack that holds it.
+func (s *Segment) Records(id chunk.ID, fn func(number int, p Pack)) error {
+	r := s.scratch()
+	defer s.scratchPool.Put(r)
+	var seen []uint32 // a frame has a lookup entry for each occurrence
+	return s.candidateFrames(r, id, func(frame uint32) (bool, error) {
+		if slices.Contains(seen, frame) {
+			return true, nil
+		}
+		seen = append(seen, frame)
+		loc, ok, err := s.locate(r, id, frame)
+		if !ok {
+			return true, err
+		}
+		for i := range int(r.last.frame.chunks) {
+			if decodeChunk(r.chunks[i*chunkSize:]).ID == id {
+				fn(int(loc.first)+i, loc.In())
+			}
+		}
+		return true, nil
+	})
+}
+
+// candidateFrames calls fn with the frame of each lookup entry that has the tag of id, until fn returns false or an error.
+func (s *Segment) candidateFrames(r *scratch, id chunk.ID, fn func(frame uint32) (more bool, err error)) error {
+	b := bucket(id, s.head.bits())
+	tag := tagOf(id)
 	for at, end := s.fanout[b], s.fanout[b+1]; at < end; {
 		n := min(end-at, uint32(len(r.page)/lookupSize))
 		entries, err := s.entries(r, at, n)
 		if err != nil {
-			return Location{}, false, err
+			return err
 		}
 		for ; len(entries) > 0; entries = entries[lookupSize:] {
 			if binary.LittleEndian.Uint32(entries) != tag {
 				continue
 			}
-			loc, ok, err := s.locate(r, id, binary.LittleEndian.Uint32(entries[4:]))
-			if err != nil || ok && (bad == nil || !bad(loc.In())) {
-				return loc, ok, err
+			if more, err := fn(binary.LittleEndian.Uint32(entries[4:])); err != nil || !more {
+				return err
 			}
 		}
 		at += n
 	}
-	return Location{}, false, nil
+	return nil
 }
 
 // entries returns n entries of the lookup table, at most one page. They are valid until r is reused.
@@ -242,6 +277,7 @@ func (s *Segment) findInLastFrame(r *scratch, id chunk.ID) (Location, bool, erro
 		source:      s,
 		frame:       r.last.number,
 		inPack:      f.pack,
+		first:       f.first,
 	}, true, nil
 }
 
@@ -290,6 +326,7 @@ func (s *Segment) scanFollowing(loc Location, fn func(loc Location, refs []chunk
 			loc.FrameOffset = int64(f.offset)
 			loc.FrameStored = f.stored
 			loc.FramePlain = f.plain
+			loc.first = f.first
 			if more, err := fn(loc, refs); err != nil || !more {
 				return err
 			}

@@ -38,6 +38,18 @@ func (s *Set) Lookup(id chunk.ID) (Location, bool, error) {
 // the newest index first. After a hit, it scans that frame and the following ones for the other ids, so adjacent chunks
 // that are requested in storage order cost one lookup in total. Calling Chunks on a result needs no read.
 func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) error {
+	return s.LocateAll(ids, func(i int, loc Location, _ Position) error { return found(i, loc) })
+}
+
+// Position identifies a chunk record in a list of segments.
+type Position struct {
+	Segment int // index in the list
+	Chunk   int // number of the record in the segment, in the order of Segment.Packs
+}
+
+// LocateAll is like LookupAll, and also gives the position of the record that it found. Position.Chunk has a meaning only
+// for a Segment.
+func (s *Set) LocateAll(ids []chunk.ID, found func(i int, loc Location, at Position) error) error {
 	if len(s.newest) == 0 {
 		return nil
 	}
@@ -46,7 +58,7 @@ func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) e
 		if a.done[i] || a.before[i] >= 0 { // the same id was looked up before
 			continue
 		}
-		for _, x := range s.newest {
+		for n, x := range s.newest {
 			loc, ok, err := x.Lookup(id)
 			if err != nil {
 				return err
@@ -54,7 +66,7 @@ func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) e
 			if !ok {
 				continue
 			}
-			if err := a.reportFrom(x, loc, found); err != nil {
+			if err := a.reportFrom(x, n, loc, found); err != nil {
 				return err
 			}
 			break
@@ -82,25 +94,31 @@ func newBatchLookup(ids []chunk.ID) *batchLookup {
 	return a
 }
 
+// follower is a Segment, or a view of one.
+type follower interface {
+	scanFollowing(loc Location, fn func(loc Location, refs []chunk.Ref) (more bool, err error)) error
+}
+
 // reportFrom calls found for the outstanding ids in the frame of loc. It continues with the following frames until one
 // contains none.
-func (a *batchLookup) reportFrom(x Index, loc Location, found func(i int, loc Location) error) error {
+func (a *batchLookup) reportFrom(x Index, n int, loc Location, found func(int, Location, Position) error) error {
 	refs, err := loc.Chunks()
 	if err != nil {
 		return err
 	}
-	if _, err = a.reportFrame(loc, refs, found); err != nil {
+	if _, err = a.reportFrame(n, loc, refs, found); err != nil {
 		return err
 	}
-	s, ok := x.(*Segment)
+	s, ok := x.(follower)
 	if !ok {
 		return nil
 	}
-	return s.scanFollowing(loc, func(next Location, refs []chunk.Ref) (bool, error) { return a.reportFrame(next, refs, found) })
+	return s.scanFollowing(loc, func(next Location, refs []chunk.Ref) (bool, error) { return a.reportFrame(n, next, refs, found) })
 }
 
 // reportFrame calls found for the outstanding ids in one frame, and reports whether there were any.
-func (a *batchLookup) reportFrame(loc Location, refs []chunk.Ref, found func(i int, loc Location) error) (some bool, err error) {
+func (a *batchLookup) reportFrame(n int, loc Location, refs []chunk.Ref, found func(int, Location, Position) error) (some bool, err error) {
+	at := Position{Segment: n, Chunk: int(loc.first)}
 	loc = loc.Holding(refs)
 	loc.PlainOffset = 0
 	for _, ref := range refs {
@@ -108,11 +126,12 @@ func (a *batchLookup) reportFrame(loc Location, refs []chunk.Ref, found func(i i
 		for loc.Length = ref.Length; ok && i >= 0 && !a.done[i]; i = a.before[i] {
 			a.done[i] = true
 			some = true
-			if err := found(i, loc); err != nil {
+			if err := found(i, loc, at); err != nil {
 				return some, err
 			}
 		}
 		loc.PlainOffset += ref.Length
+		at.Chunk++
 	}
 	return some, nil
 }

@@ -74,9 +74,34 @@ func (v *View) Refs() []SegmentRef { return slices.Clone(v.refs) }
 // Packs calls fn for every pack of every live segment, with the segment's index in Refs. A pack that two segments list
 // is reported twice.
 func (v *View) Packs(fn func(segment int, p index.Pack, dir *pack.Directory) error) error {
+	for i := range v.refs {
+		if err := v.SegmentPacks(i, func(p index.Pack, dir *pack.Directory) error { return fn(i, p, dir) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// SegmentPacks calls fn for every pack of the segment with that index in Refs.
+func (v *View) SegmentPacks(segment int, fn func(p index.Pack, dir *pack.Directory) error) error {
+	if err := v.segments[segment].Packs(fn); err != nil {
+		return fmt.Errorf("index segment %s: %w", v.refs[segment].ID.Short(), err)
+	}
+	return nil
+}
+
+// SegmentChunks returns the number of chunk records in the segment with that index in Refs.
+func (v *View) SegmentChunks(segment int) (int, error) {
+	_, _, chunks := v.segments[segment].Counts()
+	return chunks, nil
+}
+
+// Positions calls fn once for each record of a chunk, with the pack that holds it. It includes the packs that Without
+// and Avoiding exclude.
+func (v *View) Positions(id chunk.ID, fn func(at index.Position, p index.Pack)) error {
 	for i, s := range v.segments {
-		if err := s.Packs(func(p index.Pack, dir *pack.Directory) error { return fn(i, p, dir) }); err != nil {
-			return fmt.Errorf("index segment %s: %w", v.refs[i].ID.Short(), err)
+		if err := s.Records(id, func(n int, p index.Pack) { fn(index.Position{Segment: i, Chunk: n}, p) }); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -94,13 +119,19 @@ func (v *View) Lookup(id chunk.ID) (index.Location, bool, error) {
 // LookupAll calls found for each id that the view contains, with its position in ids. It is faster than Lookup for
 // adjacent chunks.
 func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) error) error {
+	return v.LocateAll(ids, func(i int, loc index.Location, _ index.Position) error { return found(i, loc) })
+}
+
+// LocateAll is like LookupAll, and also gives the position of the record that it found, in the segments of Refs. Of
+// several records of a chunk it finds any one, and prefers the neighbor of a chunk that comes earlier in ids.
+func (v *View) LocateAll(ids []chunk.ID, found func(i int, loc index.Location, at index.Position) error) error {
 	if v.fallback == nil {
-		return v.set.LookupAll(ids, found)
+		return v.set.LocateAll(ids, found)
 	}
 	present := make([]bool, len(ids))
-	if err := v.set.LookupAll(ids, func(i int, loc index.Location) error {
+	if err := v.set.LocateAll(ids, func(i int, loc index.Location, at index.Position) error {
 		present[i] = true
-		return found(i, loc)
+		return found(i, loc, at)
 	}); err != nil {
 		return err
 	}
@@ -112,7 +143,7 @@ func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) e
 			at = append(at, i)
 		}
 	}
-	return v.fallback.LookupAll(left, func(i int, loc index.Location) error { return found(at[i], loc) })
+	return v.fallback.LocateAll(left, func(i int, loc index.Location, p index.Position) error { return found(at[i], loc, p) })
 }
 
 func (v *View) Has(id chunk.ID) (bool, error) {
