@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
+	"loggia/transfer/repository"
 )
 
 // Limits of one run. Any remaining garbage is left to the next run.
@@ -21,6 +23,8 @@ const (
 	// maxSegments is how many live segments one Raft command Condemn can replace.
 	maxSegments   = 200
 	maxCandidates = 1 << 16
+	// maxMovedChunks keeps the index of the compacted packs within about 25 segments, which the command also adds.
+	maxMovedChunks = 32 << 20
 	// maxDead limits the dead packs of one run, so that the list also has space for the replaced segments.
 	maxDead = MaxKeys - maxSegments
 )
@@ -35,28 +39,29 @@ const (
 // candidate is a pack that may be worth compacting.
 type candidate struct {
 	index.Pack
-	number uint64
-	live   int64 // stored bytes of its live chunks
+	content
+	segment int // index in the marked view's Refs
 }
 
-// dead is a pack to which no live chunk is assigned. It is deleted unless kept is set.
+// dead is a pack without a marked chunk. It is deleted unless kept is set.
 type dead struct {
 	index.Pack
-	segment int  // index in the view's Refs of the first segment that lists it
-	kept    bool // not deleted: a segment that is not rewritten lists it, or it may have the only intact copy of a chunk
-	shared  bool // it duplicates a live chunk of a pack that this run did not write
-	garbage bool // it has an unreferenced chunk
+	chunks    int
+	kept      bool // not deleted: a segment that is not rewritten lists it, or it may have the only intact copy of a chunk
+	shared    bool // it duplicates a live chunk of a pack that this run did not write
+	explained bool // one of its chunks is live in another pack, or belonged to a deleted disk
 }
 
-// assignment is the result of assigning each live chunk to one pack.
+// assignment divides the packs of the marked view into live and dead ones. Later states only keep more of them.
 type assignment struct {
 	packs       *idset.Set // every pack that a segment lists, by packKey
-	dead        map[digest.Digest]*dead
-	rewrite     map[int]bool // segments to rewrite, by index in the view's Refs
+	dead        map[repository.Object]*dead
+	deadIDs     idFilter                          // the chunks of the dead packs
+	rewrite     map[repository.SegmentRef]*source // the live segments that list dead packs
+	listsDead   map[int]bool                      // the same for the marked view, by index in its Refs
 	candidates  []candidate
-	purge       bool   // compact all candidates
-	written     uint64 // packs up to this number were written by this run
-	deadLimit   int
+	bounded     bool // the limit on dead packs or on rewritten segments was reached, so garbage may remain
+	overflow    bool // there are more than maxCandidates
 	livePacks   int
 	unexplained int
 	example     index.Pack // of the unexplained packs
@@ -65,11 +70,6 @@ type assignment struct {
 }
 
 func (a *assignment) close() error { return a.packs.Close() }
-
-// bounded reports whether the limit on dead packs or on rewritten segments was reached, so that garbage may remain.
-func (a *assignment) bounded() bool {
-	return len(a.dead) >= a.deadLimit || len(a.rewrite) >= maxSegments
-}
 
 // keepTrees exempts dead node packs from deletion. The next run needs the trees of deleted disks to explain the garbage
 // that this run leaves.
@@ -82,71 +82,47 @@ func (a *assignment) keepTrees() {
 // assigner builds an assignment, one pack at a time.
 type assigner struct {
 	*assignment
-	m         *marks
-	protected func(epoch uint64) bool
-	pass      uint64
-	number    uint64
-	inDamaged bool  // the current pack is damaged
-	found     int64 // required chunks that were assigned so far
-	// allowance is how many more bytes of dead packs may be attributed to deleted disks whose trees are unreadable.
-	allowance int64
+	run   *Run
+	refs  []repository.SegmentRef // of the marked view
+	order []*dead                 // newest first
 }
 
-// assignAll gives each live chunk to the first pack that lists it, so that packs with only duplicates become dead. It
-// visits the writer's packs first, then the view's, newest first, and damaged ones last. r.pass must differ between
-// calls, because it distinguishes this assignment from earlier ones in marks.live.
-func (r *Run) assignAll(ctx context.Context) (*assignment, error) {
-	m := r.marks
-	a := &assigner{
-		m:         m,
-		protected: r.protected,
-		pass:      r.pass,
-		assignment: &assignment{
-			packs:     idset.New(r.TempDir, 1<<16),
-			dead:      map[digest.Digest]*dead{},
-			rewrite:   map[int]bool{},
-			purge:     r.Purge,
-			deadLimit: r.MostDead,
-		},
+// assign replaces r.assigned with an assignment for the current marks.
+func (r *Run) assign(ctx context.Context) error {
+	a := &assigner{run: r, refs: r.marks.view.Refs(), assignment: &assignment{
+		packs:     idset.New(r.TempDir, 1<<16),
+		dead:      map[repository.Object]*dead{},
+		rewrite:   map[repository.SegmentRef]*source{},
+		listsDead: map[int]bool{},
+		live:      -r.carried,
+	}}
+	if err := a.build(ctx); err != nil {
+		return fmt.Errorf("assign chunks: %w", errors.Join(err, a.close()))
 	}
-	for d := range m.unreadable {
-		a.allowance += 2 * d.Size // its packs may hold other garbage too
+	old := r.assigned
+	r.assigned = a.assignment
+	if old != nil {
+		return old.close()
 	}
+	return nil
+}
 
-	err := r.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
-	a.written = a.number
-
-	skipped := false
-	visit := func(segment int, p index.Pack, d *pack.Directory) error {
-		if r.damaged(p) != a.inDamaged {
-			skipped = true
-			return nil
-		}
-		return a.pack(segment, p, d)
-	}
-	if err == nil {
-		err = r.view.Packs(visit)
-	}
-
-	a.inDamaged = true
-	if err == nil && skipped {
-		err = r.view.Packs(visit)
-	}
-
-	if err == nil && a.found < m.required {
-		err = stop(ErrUnreadable, "%d referenced chunks are missing from the index", m.required-a.found)
-	}
+func (a *assigner) build(ctx context.Context) error {
+	err := a.run.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.addLive(p, stored(d)) })
 	if err != nil {
-		return nil, fmt.Errorf("assign chunks: %w", joined(err, a.close()))
+		return err
 	}
-	return a.assignment, nil
-}
-
-func joined(err, more error) error {
-	if more != nil {
-		return fmt.Errorf("%w; %w", err, more)
+	if err := a.run.scan(ctx, Assigning, everySegment, a.pack); err != nil {
+		return err
 	}
-	return err
+	for segment, ref := range a.refs {
+		a.listsDead[segment] = a.rewrite[ref] != nil
+	}
+	if err := a.findCopies(ctx); err != nil {
+		return err
+	}
+	a.countUnexplained()
+	return nil
 }
 
 // packKey identifies a pack by kind, id and epoch, because the same content can be stored under several epochs.
@@ -155,108 +131,96 @@ func packKey(p index.Pack) chunk.ID {
 	return digest.Of(binary.BigEndian.AppendUint64(b, p.Epoch))
 }
 
-func (a *assigner) pack(segment int, p index.Pack, d *pack.Directory) error {
-	packID := packKey(p)
-	if _, known, err := a.packs.Get(packID); known || err != nil {
-		a.revisit(packID, segment)
+func (a *assigner) pack(l listedPack) error {
+	ref := a.refs[l.first.Segment]
+	if _, known, err := a.packs.Get(packKey(l.Pack)); known || err != nil {
+		a.revisit(l.Pack, ref)
 		return err
 	}
-	a.number++
-	c, err := a.assignChunks(d)
-	if err != nil {
-		return err
+	c := a.run.marks.content(l)
+	protected := a.run.protected(l.Epoch)
+	if c.marked == 0 && !protected && a.addDead(l, ref, c) {
+		return a.packs.Add(packKey(l.Pack), uint64(l.Size)<<packShift)
 	}
-	flags := uint64(p.Size) << packShift
-	if c.live > 0 || segment < 0 || a.protected(p.Epoch) || !a.markDead(segment, packID, p, c) {
-		flags |= packLive
-		a.livePacks++
-		a.bytes += p.Size
-		a.live += c.live
-		if segment >= 0 && c.live > 0 && a.shouldCompact(c, d) && len(a.candidates) < maxCandidates && !a.protected(p.Epoch) {
-			a.candidates = append(a.candidates, candidate{p, a.number, c.live})
+	if c.marked > 0 && !protected {
+		if err := a.consider(l, c); err != nil {
+			return err
 		}
 	}
-	return a.packs.Add(packID, flags)
+	return a.addLive(l.Pack, c.live)
 }
 
-// revisit handles a pack that an earlier segment also lists. A dead pack is deleted only if this segment can be rewritten
-// too.
-func (a *assigner) revisit(packID chunk.ID, segment int) {
-	if d := a.dead[packID]; d != nil && !a.replace(segment) {
+func (a *assigner) addLive(p index.Pack, live int64) error {
+	a.livePacks++
+	a.bytes += p.Size
+	a.live += live
+	return a.packs.Add(packKey(p), uint64(p.Size)<<packShift|packLive)
+}
+
+// addDead records a pack as dead, unless that exceeds a limit.
+func (a *assigner) addDead(l listedPack, ref repository.SegmentRef, c content) bool {
+	d := &dead{Pack: l.Pack, chunks: l.dir.Chunks(), explained: c.explained}
+	if len(a.dead) >= a.run.MostDead || !a.dropFrom(ref, d) {
+		return false
+	}
+	a.dead[object(l.Pack)] = d
+	a.order = append(a.order, d)
+	a.bounded = a.bounded || len(a.dead) >= a.run.MostDead
+	return true
+}
+
+// revisit handles a pack that another segment also lists. A dead pack is deleted only if this segment can be rewritten too.
+func (a *assignment) revisit(p index.Pack, ref repository.SegmentRef) {
+	if d := a.dead[object(p)]; d != nil && !d.kept && !a.dropFrom(ref, d) {
 		d.kept = true
 	}
 }
 
-func (a *assigner) replace(segment int) bool {
-	if !a.rewrite[segment] && len(a.rewrite) == maxSegments {
-		return false
-	}
-	a.rewrite[segment] = true
-	return true
-}
-
-func (a *assigner) markDead(segment int, packID chunk.ID, p index.Pack, c content) bool {
-	if len(a.dead) >= a.deadLimit || !a.replace(segment) {
-		return false
-	}
-	if !c.explained && a.allowance > 0 {
-		a.allowance -= p.Size
-	} else if !c.explained {
-		a.unexplained = a.unexplained + 1
-		a.example = p
-	}
-	a.dead[packID] = &dead{Pack: p, segment: segment, shared: c.shared, garbage: c.dead}
-	return true
-}
-
-// shouldCompact reports whether less than maxLiveShare of an intact pack is live or, in a purge, whether any chunk is dead.
-func (a *assigner) shouldCompact(c content, d *pack.Directory) bool {
-	return a.purge && c.dead || !a.inDamaged && float64(c.live) < maxLiveShare*float64(stored(d))
-}
-
-// content summarizes the chunks of a pack.
-type content struct {
-	live      int64 // stored bytes of the chunks assigned to it
-	explained bool  // one of its chunks is live in another pack, or belonged to a deleted disk
-	dead      bool  // it has an unreferenced chunk
-	shared    bool  // one of its chunks is assigned to another pack that this run did not write
-}
-
-// assignChunks assigns to the current pack each of its live chunks that no earlier pack has, and summarizes the pack.
-func (a *assigner) assignChunks(d *pack.Directory) (c content, err error) {
-	for i := range d.Frames {
-		f := &d.Frames[i]
-		var plain int64
-		for _, ref := range f.Chunks {
-			v, known, err := a.m.live.Get(ref.ID)
-			if err != nil {
-				return c, err
-			}
-
-			switch {
-			case !known:
-				c.dead = true
-				if !c.explained {
-					_, c.explained, err = a.m.deleted.Get(ref.ID)
-				}
-			case a.owned(v):
-				if v&packMask == a.number {
-					break // the chunk occurs twice in this pack
-				}
-				c.explained = true
-				c.shared = c.shared || v&packMask > a.written
-			default:
-				plain += int64(ref.Length)
-				err = a.own(ref.ID, v)
-			}
-			if err != nil {
-				return c, err
-			}
+// dropFrom plans to rewrite a segment without a dead pack, unless too many segments are rewritten.
+func (a *assignment) dropFrom(ref repository.SegmentRef, d *dead) bool {
+	if a.rewrite[ref] == nil {
+		if len(a.rewrite) >= maxSegments {
+			return false
 		}
-
-		c.live += int64(f.Stored) * plain / int64(f.Plain)
+		a.rewrite[ref] = &source{}
 	}
-	return c, nil
+	a.rewrite[ref].dead = append(a.rewrite[ref].dead, d)
+	a.bounded = a.bounded || len(a.rewrite) >= maxSegments
+	return true
+}
+
+// consider makes a live pack a candidate if it is intact and less than maxLiveShare of it is live or, in a purge, if any of
+// its chunks is dead.
+func (a *assigner) consider(l listedPack, c content) (err error) {
+	compact := !a.run.damaged(l.Pack) && float64(c.live) < maxLiveShare*float64(stored(l.dir))
+	if !compact && a.run.Purge {
+		compact, err = a.run.hasGarbage(l)
+	}
+	switch {
+	case !compact:
+	case len(a.candidates) == maxCandidates:
+		a.overflow = true
+	default:
+		a.candidates = append(a.candidates, candidate{l.Pack, c, l.first.Segment})
+	}
+	return err
+}
+
+func (a *assigner) countUnexplained() {
+	var allowance int64 // bytes of dead packs that may be attributed to deleted disks whose trees are unreadable
+	for d := range a.run.walker.unreadable {
+		allowance += 2 * d.Size // its packs may hold other garbage too
+	}
+	for _, d := range a.order {
+		switch {
+		case d.explained:
+		case allowance > 0:
+			allowance -= d.Size
+		default:
+			a.unexplained++
+			a.example = d.Pack
+		}
+	}
 }
 
 // stored returns the total size of a pack's frames. It excludes the directory, which compaction cannot reclaim.
@@ -267,15 +231,6 @@ func stored(d *pack.Directory) (n int64) {
 	return n
 }
 
-func (a *assigner) owned(v uint64) bool { return v&^wantedOnly>>passShift == a.pass }
-
-func (a *assigner) own(id chunk.ID, v uint64) error {
-	if v&wantedOnly == 0 {
-		a.found++
-	}
-	return a.m.live.Add(id, v&wantedOnly|a.pass<<passShift|a.number)
-}
-
 // Compaction thresholds, as fractions of bytes.
 const (
 	maxLiveShare = 0.80 // a pack with more live data is compacted only by a purge
@@ -283,20 +238,31 @@ const (
 )
 
 // packsToCompact chooses candidates, lowest live share first, until the remaining dead data is within maxDeadShare. A
-// purge chooses all candidates.
-func (a *assignment) packsToCompact() map[chunk.ID]candidate {
+// purge chooses all candidates. more is true if a limit has left some of that work to the next run.
+func (r *Run) packsToCompact() (chosen map[repository.Object]bool, segments map[int]bool, more bool) {
+	a := r.assigned
 	all := slices.Clone(a.candidates)
-	slices.SortFunc(all, func(x, y candidate) int {
-		return cmp.Or(cmp.Compare(x.live*y.Size, y.live*x.Size), cmp.Compare(x.number, y.number))
-	})
-	out := make(map[chunk.ID]candidate)
-	bytes := a.bytes
+	slices.SortStableFunc(all, func(x, y candidate) int { return cmp.Compare(x.live*y.Size, y.live*x.Size) })
+	chosen, segments = map[repository.Object]bool{}, map[int]bool{}
+	refs := r.marks.view.Refs()
+	rewritten, bytes := len(a.rewrite), a.bytes
+	chunks := 0
 	for _, c := range all {
-		if !a.purge && float64(bytes-a.live) <= maxDeadShare*float64(bytes) {
-			break
+		if !r.Purge && float64(bytes-a.live) <= maxDeadShare*float64(bytes) {
+			return chosen, segments, false
 		}
-		out[packKey(c.Pack)] = c
+		another := a.rewrite[refs[c.segment]] == nil && !segments[c.segment]
+		if another && rewritten >= maxSegments || chunks >= maxMovedChunks { // the old pack could not be deleted
+			more = true
+			continue
+		}
+		if another {
+			rewritten++
+		}
+		chosen[object(c.Pack)] = true
+		segments[c.segment] = true
 		bytes -= c.Size - c.live
+		chunks += c.marked
 	}
-	return out
+	return chosen, segments, more || a.overflow
 }

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
-	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/positions"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 )
@@ -19,24 +20,25 @@ const verbatim = 0.80
 
 // compact copies the live chunks of mostly dead packs into new packs.
 func (r *Run) compact(ctx context.Context) error {
-	remaining := r.assigned.packsToCompact()
+	remaining, segments, more := r.packsToCompact()
+	r.report.More = r.report.More || more
 	if len(remaining) == 0 {
 		return nil
 	}
 	c := r.newCompactor(ctx)
-	err := r.view.Packs(func(_ int, p index.Pack, d *pack.Directory) error {
-		from, chosen := remaining[packKey(p)]
-		if !chosen {
+	err := r.scan(ctx, Compacting, func(segment int) bool { return segments[segment] }, func(l listedPack) error {
+		p := l.Pack
+		if !remaining[object(p)] {
 			return nil
 		}
-		delete(remaining, packKey(p)) // another segment may list it, too
-		err := c.pack(from, d)
+		delete(remaining, object(p)) // another segment may list it, too
+		err := c.pack(l)
 		if !r.Repository.ObjectFault(ctx, err) || r.Writer.Err() != nil {
 			r.report.Compacted += p.Size
 			return err
 		}
 		r.reportDamaged(p) // the pack is kept, so the chunks already copied from it are stored twice
-		return c.salvage(p, d)
+		return c.salvage(p, l.dir)
 	})
 	if err != nil {
 		return err
@@ -49,14 +51,15 @@ type compactor struct {
 	*Run
 	ctx    context.Context
 	framer repository.Framer
-	kind   pack.Kind // of the pack that is being copied
+	kind   pack.Kind     // of the pack that is being copied
+	copied positions.Set // the records whose chunks were given to the Writer or the framer
 }
 
 func (r *Run) newCompactor(ctx context.Context) *compactor {
 	return &compactor{Run: r, ctx: ctx, framer: repository.Framer{Writer: r.Writer, Encoder: r.Encoder}}
 }
 
-// finish reads the new packs back. It then reassigns the chunks, which makes the old packs dead.
+// finish reads the new packs back. Only then do the old packs lose their marks, which makes them dead.
 func (c *compactor) finish() error {
 	if err := c.framer.Flush(c.ctx); err != nil {
 		return err
@@ -65,6 +68,10 @@ func (c *compactor) finish() error {
 		return err
 	}
 	c.report.Written = c.Writer.Stats().ObjectBytes
+	c.marks.live.Move(&c.copied, &c.marks.explained)
+	if err := c.settle(c.ctx, false); err != nil {
+		return err
+	}
 	return c.assign(c.ctx)
 }
 
@@ -83,72 +90,55 @@ func (c *compactor) salvage(p index.Pack, d *pack.Directory) error {
 		return !has, err
 	}
 	return c.Repository.Salvage(c.ctx, p, d, wanted, func(id chunk.ID, data []byte) error {
-		return c.framer.Add(c.ctx, p.Kind, id, data)
-	})
-}
-
-// pack copies the live chunks that are assigned to one pack.
-func (c *compactor) pack(from candidate, d *pack.Directory) error {
-	c.kind = from.Kind
-	live := make(map[digest.Digest][]bool)
-	var locs []index.Location
-	for i := range d.Frames {
-		f := &d.Frames[i]
-		owned, some, err := c.owned(from, f)
-		if err != nil {
+		if err := c.framer.Add(c.ctx, p.Kind, id, data); err != nil {
 			return err
 		}
-		if some {
-			live[f.ID] = owned
-			locs = append(locs, index.Location{
-				Kind:        from.Kind,
-				Epoch:       from.Epoch,
-				Pack:        from.ID,
-				PackSize:    from.Size,
-				FrameID:     f.ID,
-				FrameOffset: f.Offset,
-				FrameStored: f.Stored,
-				FramePlain:  f.Plain,
-			})
-		}
-	}
-
-	frames := make(map[digest.Digest]*pack.Frame, len(d.Frames))
-	for i := range d.Frames {
-		frames[d.Frames[i].ID] = &d.Frames[i]
-	}
-	return c.Repository.ReadFrames(c.ctx, locs, repository.ReadOptions{}, func(loc index.Location, stored, _ []byte) error {
-		return c.frame(frames[loc.FrameID], live[loc.FrameID], stored)
+		return c.marks.view.Positions(id, func(at index.Position, _ index.Pack) { c.copied.Add(at) })
 	})
 }
 
-// owned reports for each chunk of a frame whether it is assigned to the pack. It also clears those assignments, so that
-// a chunk that occurs twice is copied once.
-func (c *compactor) owned(from candidate, f *pack.Frame) (owned []bool, some bool, err error) {
-	owned = make([]bool, len(f.Chunks))
-	for i, ref := range f.Chunks {
-		v, known, err := c.marks.live.Get(ref.ID)
-		if err != nil {
-			return nil, false, err
-		}
-		if !known || v&^wantedOnly != c.pass<<passShift|from.number {
-			continue
-		}
-		owned[i] = true
-		some = true
-		if err := c.marks.live.Add(ref.ID, v&wantedOnly); err != nil { // unassigned until the next pass
-			return nil, false, err
-		}
-	}
-	return owned, some, nil
+// markedFrame is a frame with marked chunks.
+type markedFrame struct {
+	*pack.Frame
+	first  index.Position
+	marked []bool // for each chunk
 }
 
-func (c *compactor) frame(f *pack.Frame, owned []bool, stored []byte) error {
+// pack copies the marked chunks of one pack.
+func (c *compactor) pack(from listedPack) error {
+	c.kind = from.Kind
+	frames := map[int64]markedFrame{} // by offset
+	var locs []index.Location
+	for first, f := range from.frames() {
+		marked := make([]bool, len(f.Chunks))
+		for i := range marked {
+			marked[i] = c.marks.live.Has(after(first, i))
+		}
+		if !slices.Contains(marked, true) {
+			continue
+		}
+		frames[f.Offset] = markedFrame{f, first, marked}
+		locs = append(locs, index.Location{
+			Kind:        from.Kind,
+			Epoch:       from.Epoch,
+			Pack:        from.ID,
+			PackSize:    from.Size,
+			FrameID:     f.ID,
+			FrameOffset: f.Offset,
+			FrameStored: f.Stored,
+			FramePlain:  f.Plain,
+		})
+	}
+	return c.Repository.ReadFrames(c.ctx, locs, repository.ReadOptions{}, func(loc index.Location, stored, _ []byte) error {
+		return c.frame(frames[loc.FrameOffset], stored)
+	})
+}
+
+func (c *compactor) frame(f markedFrame, stored []byte) (err error) {
 	var live int64
 	for i, ref := range f.Chunks {
-		if owned[i] {
+		if f.marked[i] {
 			live += int64(ref.Length)
-			c.report.CompactedChunks++
 		}
 	}
 	share := verbatim
@@ -156,13 +146,25 @@ func (c *compactor) frame(f *pack.Frame, owned []bool, stored []byte) error {
 		share = 1
 	}
 	if float64(live) >= share*float64(f.Plain) {
-		return c.Writer.Add(c.ctx, c.kind, 0, stored, f.ID, f.Plain, f.Chunks)
+		c.carried += int64(f.Stored) - int64(f.Stored)*live/int64(f.Plain)
+		err = c.Writer.Add(c.ctx, c.kind, 0, stored, f.ID, f.Plain, f.Chunks)
+	} else {
+		err = c.reframe(f.Frame, f.marked, stored)
 	}
-	return c.reframe(f, owned, stored)
+	if err != nil {
+		return err
+	}
+	for i, marked := range f.marked {
+		if marked {
+			c.copied.Add(after(f.first, i))
+			c.report.CompactedChunks++
+		}
+	}
+	return nil
 }
 
 // reframe verifies the live chunks of a frame and appends them to the new frame.
-func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
+func (c *compactor) reframe(f *pack.Frame, marked []bool, stored []byte) error {
 	dec, err := c.Repository.DecoderFor(c.ctx, stored)
 	if err != nil {
 		return err
@@ -172,9 +174,9 @@ func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
 		return fmt.Errorf("%w: frame %s: %d of %d bytes: %w", repository.ErrDamaged, f.ID.Short(), len(plain), f.Plain,
 			cmp.Or(err, frame.ErrCorrupt))
 	}
-	chunks := chunk.Verified(plain, f.Chunks, owned)
+	chunks := chunk.Verified(plain, f.Chunks, marked)
 	for i, ref := range f.Chunks {
-		if !owned[i] {
+		if !marked[i] {
 			continue
 		}
 		if chunks[i] == nil {

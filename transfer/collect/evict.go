@@ -29,7 +29,7 @@ func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemn
 		return cmp.Or(cmp.Compare(b.Size, a.Size), a.ID.Compare(b.ID))
 	}) {
 		if d.Kind == pack.Data && !d.shared {
-			objects = append(objects, repository.Object{Kind: byte(d.Kind), Epoch: d.Epoch, ID: d.ID})
+			objects = append(objects, object(d.Pack))
 		}
 	}
 	if indexComplete {

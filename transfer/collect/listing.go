@@ -73,6 +73,7 @@ func (r *Run) list(ctx context.Context) error {
 }
 
 func (l *listing) object(i blobstore.Info) error {
+	l.progress(Listing, int(l.report.Objects), l.assigned.livePacks+len(l.assigned.dead))
 	l.report.Objects++
 	l.report.Bytes += i.Size
 	o, err := l.Repository.Keys.Parse(i.Key)
@@ -89,7 +90,7 @@ func (l *listing) object(i blobstore.Info) error {
 			return nil
 		}
 	case 'v':
-		if l.marks.roots[o.ID] {
+		if l.walker.roots[o.ID] {
 			return nil
 		}
 	}

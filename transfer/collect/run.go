@@ -8,12 +8,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"loggia/blobstore"
 	"loggia/blobstore/limit"
 	"loggia/internal/digest"
+	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
@@ -37,6 +37,8 @@ type Options struct {
 	// Elsewhere, if set, supplies the tree nodes that are corrupt or absent here. The run then need not wait for a repair,
 	// which may itself be waiting for space.
 	Elsewhere NodeSource
+
+	Progress func(Progress) // may be nil; it is called often, and must be fast
 }
 
 // Report counts what a run found and did. Bytes are of stored objects.
@@ -75,18 +77,23 @@ type Condemned struct {
 // so an aborted run leaves nothing but garbage for the next one.
 type Run struct {
 	Options
-	marks    *marks
 	report   Report
 	listed   Report              // the report after the listing, from which count starts
 	verified *idset.Set          // frames that were read and are intact
 	broken   map[index.Pack]bool // packs that this run found damaged
-	pass     uint64              // number of the current assignment
 
 	first    State // the initial state, whose open leases are protected
 	last     State
 	open     map[uint64]bool
 	view     *repository.View // the live segments of last
-	assigned *assignment      // the chunks of last, assigned to packs
+	walker   *walker
+	marks    *marks      // for the first state that was marked
+	assigned *assignment // the packs of that state
+	carried  int64       // stored bytes of dead chunks in the frames that compaction has copied verbatim
+	lent     bool        // the index has a chunk that stays only for sought or doubtful disks
+
+	duplicatesChecked bool
+	written           written
 
 	orphans []orphan // listed objects that nothing references
 	alien   []orphan // those of them that another writer has stored
@@ -100,14 +107,14 @@ func New(o Options) (*Run, error) {
 	if o.MostDead <= 0 {
 		o.MostDead = maxDead
 	}
-	return &Run{Options: o, marks: newMarks(o.TempDir), verified: idset.New(o.TempDir, 1<<16), broken: map[index.Pack]bool{}}, nil
+	return &Run{Options: o, walker: newWalker(o.TempDir), verified: idset.New(o.TempDir, 1<<16), broken: map[index.Pack]bool{}}, nil
 }
 
 // Close frees memory and files.
 func (r *Run) Close() error {
-	errs := []error{r.marks.close(), r.verified.Close()}
-	if r.view != nil {
-		errs = append(errs, r.view.Close())
+	errs := []error{r.walker.close(), r.verified.Close()}
+	if r.marks != nil {
+		errs = append(errs, r.closeLaterView(), r.marks.close())
 	}
 	if r.assigned != nil {
 		errs = append(errs, r.assigned.close())
@@ -147,8 +154,8 @@ func (r *Run) Survey(ctx context.Context, s State) error {
 	return r.account()
 }
 
-// Renew marks a newer state and reassigns the chunks. The listing stays valid, because an orphaned key can never become
-// referenced.
+// Renew brings the run up to a newer state, at the cost of the disks and segments that it adds. The listing stays valid,
+// because an orphaned key can never become referenced. After an error, the run can only be closed.
 func (r *Run) Renew(ctx context.Context, s State) error {
 	view, err := r.Repository.Open(ctx, s.Segments)
 	if err != nil {
@@ -157,31 +164,26 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 		}
 		return err
 	}
-	if r.view != nil {
-		err = r.view.Close()
+	if r.marks != nil {
+		return r.follow(ctx, view, s)
 	}
-	r.view = view
-	r.last = s
-	if err == nil {
-		err = r.marks.mark(ctx, trees{r, view.Avoiding(r.damaged)}, s)
-	}
-	if err == nil {
-		err = r.assign(ctx)
-	}
-	return err
-}
 
-func (r *Run) assign(ctx context.Context) error {
-	r.pass++
-	now, err := r.assignAll(ctx)
-	if err != nil {
+	r.view, r.last = view, s
+	r.marks = &marks{view: view, unindexed: idset.New(r.TempDir, 1<<16)}
+	if err := r.walk(ctx, s, r.mark); err != nil {
 		return err
 	}
-	if r.assigned != nil {
-		err = r.assigned.close()
+	if r.marks.missing > 0 {
+		return stop(ErrUnreadable, "%d referenced chunks are missing from the index", r.marks.missing)
 	}
-	r.assigned = now
-	return err
+	if err := r.settle(ctx, true); err != nil {
+		return err
+	}
+	return r.assign(ctx)
+}
+
+func (r *Run) walk(ctx context.Context, s State, found func([]chunk.ID, role) error) error {
+	return r.walker.walk(ctx, trees{r, r.view.Avoiding(r.damaged)}, s, found)
 }
 
 // protected reports whether the objects of an epoch must be kept: its lease is open, is newer than the initial state, or
@@ -208,7 +210,7 @@ func (r *Run) account() error {
 		p := r.assigned.example
 		return stop(ErrUnaccounted, "%d of %d packs are unreferenced, but no deletion, expired claim "+
 			"or compaction explains it; if this is expected, use --accept-unexplained. One of them is %s",
-			r.report.Unaccounted, r.report.Packs, r.relative(repository.Object{Kind: byte(p.Kind), Epoch: p.Epoch, ID: p.ID}))
+			r.report.Unaccounted, r.report.Packs, r.relative(object(p)))
 	}
 	return nil
 }
@@ -226,10 +228,11 @@ func (r *Run) count() {
 	}
 	r.report.Packs += int64(r.assigned.livePacks + len(r.assigned.dead))
 	r.report.Live = r.assigned.live
-	r.report.More = r.report.More || r.assigned.bounded() || r.Purge && len(r.assigned.candidates) > 0
+	r.report.More = r.report.More || r.assigned.bounded || r.Purge && len(r.assigned.candidates) > 0
 }
 
-// Condemn writes the deletion list, and new segments without its packs. It may be called again after Renew.
+// Condemn writes the deletion list, and new segments without its packs. It may be called again after Renew, and then
+// writes only what has changed.
 func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	out := Condemned{Marked: r.last.Index, Began: r.first.Index}
 	if err := r.account(); err != nil {
@@ -245,7 +248,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 		}
 	}
 
-	if r.assigned.bounded() || r.marks.lent { // a later run needs the tombstones to explain what stays
+	if r.assigned.bounded || r.lent { // a later run needs the tombstones to explain what stays
 		out.Began = 0
 		r.assigned.keepTrees()
 	}
@@ -261,36 +264,25 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 		return out, nil
 	}
 
-	var which []int
-	for i := range r.assigned.rewrite {
-		which = append(which, i)
+	superseded, err := r.rewrite(ctx, own, &out)
+	if err != nil {
+		return out, fmt.Errorf("write segments: %w", err)
 	}
-	slices.Sort(which)
-
-	var superseded []repository.Object
-	if len(own)+len(which) > 0 {
-		if out.Add, out.Remove, err = r.Writer.Rewrite(ctx, r.view, which, r.keeps); err != nil {
-			return out, fmt.Errorf("write segments: %w", err)
+	list := NewList(r.keys(dead, superseded, r.orphanObjects())).Encode()
+	if digest.Of(list) != r.written.list {
+		id, err := r.Writer.PutCondemned(ctx, list)
+		if err != nil {
+			return out, fmt.Errorf("write deletion list: %w", err)
 		}
-		for _, i := range which { // superseded by the same Raft entry
-			superseded = append(superseded, segment(r.last.Segments[i]))
-		}
-		for _, ref := range own { // the new segments include their packs
-			if !slices.ContainsFunc(out.Add, func(a repository.SegmentRef) bool { return a.ID == ref.ID }) {
-				superseded = append(superseded, segment(ref))
-			}
-		}
+		r.written.list = id
 	}
-
-	keys := r.keys(dead, superseded, r.orphanObjects())
-	if out.List, err = r.Writer.PutCondemned(ctx, NewList(keys).Encode()); err != nil {
-		return out, fmt.Errorf("write deletion list: %w", err)
-	}
+	out.List = r.written.list
 	return out, nil
 }
 
+// keeps reports whether a pack stays in the index.
 func (r *Run) keeps(p index.Pack) bool {
-	d := r.assigned.dead[packKey(p)]
+	d := r.assigned.dead[object(p)]
 	return d == nil || d.kept
 }
 
@@ -298,7 +290,7 @@ func (r *Run) keeps(p index.Pack) bool {
 func (r *Run) dead() (out []repository.Object) {
 	for _, d := range r.assigned.dead {
 		if !d.kept {
-			out = append(out, repository.Object{Kind: byte(d.Kind), Epoch: d.Epoch, ID: d.ID})
+			out = append(out, object(d.Pack))
 		}
 	}
 	return out

@@ -28,17 +28,34 @@ func (r *Run) damaged(p index.Pack) bool { return r.broken[p] || slices.Contains
 
 // needed reports whether a chunk is live, and is not in the packs that this run has written and read back.
 func (r *Run) needed(id chunk.ID) (bool, error) {
-	if _, live, err := r.marks.live.Get(id); !live || err != nil {
+	if live, err := r.marks.isLive(id); !live || err != nil {
 		return false, err
 	}
 	own, err := r.Writer.HasOwn(id)
 	return !own, err
 }
 
-// replaced reports whether a pack may be deleted: each of its live chunks has been read from a pack that stays (D2).
-func (r *Run) replaced(ctx context.Context, p index.Pack, dir *pack.Directory) (bool, error) {
+// hasGarbage reports whether a pack has a chunk that no disk needs.
+func (r *Run) hasGarbage(l listedPack) (bool, error) {
+	for at, id := range l.records() {
+		if r.marks.live.Has(at) {
+			continue
+		}
+		live, err := r.marks.isLive(id)
+		if !live && err == nil {
+			live, err = r.Writer.HasOwn(id) // compaction has moved it
+		}
+		if !live || err != nil {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// replaced reports whether a pack may be deleted: each needed chunk in dir has been read from a pack that stays (D2).
+func (r *Run) replaced(ctx context.Context, p index.Pack, dir *pack.Directory, needed func(chunk.ID) (bool, error)) (bool, error) {
 	staying := r.view.Without(func(q index.Pack) bool { return q == p || r.damaged(q) || !r.keeps(q) })
-	ok, bad, err := staying.Replaces(ctx, dir, r.needed, r.verified)
+	ok, bad, err := staying.Replaces(ctx, dir, needed, r.verified)
 	if bad != nil {
 		r.reportDamaged(*bad)
 	}
@@ -46,20 +63,28 @@ func (r *Run) replaced(ctx context.Context, p index.Pack, dir *pack.Directory) (
 }
 
 // spareDuplicates keeps the dead packs that may have the only intact copy of a live chunk. Two writers that ingest the
-// same data concurrently store it twice.
+// same data concurrently store it twice. It checks the marks once; keepForLater checks what later states add.
 func (r *Run) spareDuplicates(ctx context.Context) error {
-	return r.view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
-		d := r.assigned.dead[packKey(p)]
+	if r.duplicatesChecked {
+		return nil
+	}
+	err := r.scan(ctx, Verifying, func(segment int) bool { return r.assigned.listsDead[segment] }, func(l listedPack) error {
+		d := r.assigned.dead[object(l.Pack)]
 		if d == nil || d.kept || !d.shared {
 			return nil
 		}
-		ok, err := r.replaced(ctx, p, dir)
-		d.kept = !ok
-		if d.kept && d.garbage {
-			r.reportSpared(p)
+		if ok, err := r.replaced(ctx, l.Pack, l.dir, r.needed); ok || err != nil {
+			return err
+		}
+		d.kept = true
+		garbage, err := r.hasGarbage(l)
+		if garbage {
+			r.reportSpared(l.Pack)
 		}
 		return err
 	})
+	r.duplicatesChecked = err == nil
+	return err
 }
 
 // spareOrphans removes from the garbage the unindexed packs that may have the only intact copy of a live chunk. A repair
@@ -69,7 +94,8 @@ func (r *Run) spareOrphans(ctx context.Context) error {
 	copier := r.newCompactor(ctx)
 	filter := func(candidates []orphan, salvage bool) (err error) {
 		spared = nil
-		for _, o := range candidates {
+		for i, o := range candidates {
+			r.progress(Verifying, i, len(candidates))
 			dir, keep, err := r.spares(ctx, o)
 			if keep && salvage && dir != nil {
 				err = copier.salvage(o.pack(), dir)
@@ -118,7 +144,7 @@ func (r *Run) spares(ctx context.Context, o orphan) (*pack.Directory, bool, erro
 	case err != nil:
 		return nil, false, err
 	}
-	ok, err := r.replaced(ctx, o.pack(), dir)
+	ok, err := r.replaced(ctx, o.pack(), dir, r.needed)
 	return dir, !ok, err
 }
 
@@ -126,8 +152,8 @@ func (r *Run) spares(ctx context.Context, o orphan) (*pack.Directory, bool, erro
 // found since then, so a marked pack can hold the only intact copy of a chunk that a version needs. Call Renew first, so
 // that the run knows the current versions. It is meant for SweepOptions.Spare.
 func (r *Run) Spares(ctx context.Context, key string) (bool, error) {
-	object, err := r.Repository.Keys.Parse(key)
-	o := orphan{Object: object}
+	parsed, err := r.Repository.Keys.Parse(key)
+	o := orphan{Object: parsed}
 	if err != nil || !o.isPack() {
 		return false, err
 	}

@@ -30,6 +30,8 @@ type SweepOptions struct {
 	Keys       []string                // the result of Run.Evict, in place of a stored list
 	// Spare, if set, is called for each key before anything is deleted. The keys for which it returns true stay.
 	Spare func(ctx context.Context, key string) (bool, error)
+
+	Progress func(Progress) // may be nil; it is called often, and must be fast
 }
 
 // ErrKept means that the store refused to delete some objects. The others were deleted, and the caller should end the
@@ -66,9 +68,12 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 	var first atomic.Pointer[error] // the first permanent error
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(deletes)
-	for _, key := range list.keys {
+	for i, key := range list.keys {
 		if gctx.Err() != nil {
 			break
+		}
+		if o.Progress != nil {
+			o.Progress(Progress{Deleting, int64(i), int64(len(list.keys))})
 		}
 		g.Go(func() error {
 			err := o.Repository.Store.Delete(gctx, o.Repository.Keys.Prefix()+key)
