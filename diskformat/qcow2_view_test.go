@@ -2,6 +2,7 @@ package diskformat
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -36,11 +37,13 @@ func TestQCOW2ViewEqualsTheWrittenFile(t *testing.T) {
 		must(err)
 		layout, err := newQCOW2Layout(size)
 		must(err)
+		var used []int64
 		view, err := NewQCOW2View(size, func(add func(at, n int64) error) error {
 			for _, cluster := range candidates {
 				if at := cluster * writeCluster; random.IntN(10) < density {
 					n := min(writeCluster, size-at)
 					must(add(at, n))
+					used = append(used, at)
 					must(layout.Add(at, n))
 					off, _, _ := layout.Place(at)
 					_, err := io.Copy(io.NewOffsetWriter(file, off), io.NewSectionReader(offsetPattern{}, at, n))
@@ -55,14 +58,54 @@ func TestQCOW2ViewEqualsTheWrittenFile(t *testing.T) {
 		want, err := io.ReadAll(file)
 		must(err)
 		must(file.Close())
-		got := bytes.Repeat([]byte{0xff}, int(view.Size()))
-		for off := 0; off < len(got); {
-			n, err := view.Reader(offsetPattern{}).ReadAt(got[off:min(len(got), off+1+random.IntN(150_000))], int64(off))
-			must(err)
-			off += n
+		outline, data := outlineOf(t, size, used)
+		for name, reader := range map[string]io.ReaderAt{
+			"view":    view.Reader(offsetPattern{}),
+			"outline": outline.Reader(offsetPattern{}, data),
+		} {
+			got := bytes.Repeat([]byte{0xff}, int(view.Size()))
+			for off := 0; off < len(got); {
+				n, err := reader.ReadAt(got[off:min(len(got), off+1+random.IntN(150_000))], int64(off))
+				must(err)
+				off += n
+			}
+			if !bytes.Equal(got, want) || outline.Size() != view.Size() {
+				t.Errorf("density %d: the %s (%d bytes) differs from the file (%d bytes)", density, name, len(got), len(want))
+			}
 		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("density %d: the view (%d bytes) differs from the file (%d bytes)", density, len(got), len(want))
+	}
+}
+
+// outlineOf announces the used clusters of each L2 table at the start of its range.
+func outlineOf(t *testing.T, size int64, used []int64) (*QCOW2Outline, DataRanges) {
+	outline, err := NewQCOW2Outline(size, func(add func(at, n int64) error) (err error) {
+		next := int64(0)
+		for _, at := range used {
+			next = max(next, at-at%writeCovered)
+			err = errors.Join(err, add(next, 1))
+			next += writeCluster
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return outline, func(off, n int64, add func(at, n int64) error) (err error) {
+		for _, at := range used {
+			if at >= off && at < off+n {
+				err = errors.Join(err, add(at, 1))
+			}
+		}
+		return err
+	}
+}
+
+func TestQCOW2OutlineRefusesOtherData(t *testing.T) {
+	outline, _ := outlineOf(t, writeCovered, []int64{0, writeCluster})
+	for _, used := range [][]int64{nil, {0}, {0, writeCluster, 2 * writeCluster}} {
+		_, data := outlineOf(t, writeCovered, used)
+		if _, _, err := outline.Locate(2*writeCluster, data); err == nil {
+			t.Errorf("data at %v passed for 2 clusters", used)
 		}
 	}
 }

@@ -32,7 +32,7 @@ type fileReader struct {
 	size     int64
 	format   io.ReaderAt // has the bytes that the format adds
 	// locate maps an offset of the file to n bytes at a guest address, or at -1 if the format adds them.
-	locate func(off int64) (guest, n int64)
+	locate func(off int64) (guest, n int64, err error)
 
 	mu     sync.Mutex
 	window []manifest.Extent // adjacent, in order
@@ -65,7 +65,10 @@ func (f *fileReader) read(b *block, off int64) (int, []fileserver.Frame, error) 
 	b.ahead = func() []chunk.ID { return f.chunksAfter(b, listed) }
 	var err error
 	for at := int64(0); at < end && err == nil; {
-		guest, n := f.locate(off + at)
+		var guest, n int64
+		if guest, n, err = f.locate(off + at); err != nil {
+			break
+		}
 		n = min(n, end-at)
 		if guest >= 0 {
 			n, err = f.list(b, at, guest, n)

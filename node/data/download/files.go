@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// maxLayouts is the number of qcow2 layouts in memory. Each takes about 256 KiB plus 2 KiB per GiB of data.
+// maxLayouts is the number of qcow2 layouts in memory. Each takes about 256 KiB plus 5 KiB per GiB of data.
 const maxLayouts = 32
 
 // shareDistances determines how far apart two downloads can be and still share cached frames: the size of the cache
@@ -25,12 +25,12 @@ const shareDistances = 8
 // Files opens the disks of versions as raw, qcow2 or VHD files, with the same bytes that a pull writes.
 type Files struct {
 	reader  *Reader
-	layouts *lru.Cache[gallery.DiskID, *diskformat.QCOW2View]
+	layouts *lru.Cache[gallery.DiskID, *diskformat.QCOW2Outline]
 }
 
 // NewFiles returns the files of a Reader's region.
 func NewFiles(r *Reader) *Files {
-	layouts, _ := lru.New[gallery.DiskID, *diskformat.QCOW2View](maxLayouts) // fails only for a size below 1
+	layouts, _ := lru.New[gallery.DiskID, *diskformat.QCOW2Outline](maxLayouts) // fails only for a size below 1
 	return &Files{reader: r, layouts: layouts}
 }
 
@@ -118,11 +118,11 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 	}
 
 	file := &fileReader{disk: d, size: d.Size(), format: d, identity: fmt.Sprint(f.ETag, " ", created.Unix())}
-	file.locate = func(off int64) (int64, int64) {
+	file.locate = func(off int64) (int64, int64, error) {
 		if off < d.Size() {
-			return off, d.Size() - off
+			return off, d.Size() - off, nil
 		}
-		return -1, file.size - off
+		return -1, file.size - off, nil
 	}
 
 	switch format {
@@ -133,13 +133,13 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 		}
 		file.format, file.size = vhd, vhd.Size()
 	case diskformat.OutputQCOW2:
-		view, err := fs.layout(d)
+		layout, err := fs.layout(d)
 		if err != nil {
 			return f, asOutage(damaged(err))
 		}
-		file.format = view.Reader(d)
-		file.size = view.Size()
-		file.locate = view.Locate
+		file.format = layout.Reader(d, d.extents)
+		file.size = layout.Size()
+		file.locate = func(off int64) (int64, int64, error) { return layout.Locate(off, d.extents) }
 		f.Extents = nil
 	}
 
@@ -152,27 +152,30 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 // extents lists the parts of a range that are not holes. Bytes past the disk's end, a VHD's footer, count as data.
 func (d *Disk) extents(offset, length int64, add func(offset, length int64) error) error {
 	start, end := min(offset, d.Size()), min(offset+length, d.Size())
-	err := manifest.Extents(d.ctx, d, d.root, start, end-start, func(x manifest.Extent) error {
-		if x.Entry.Hole() {
-			return nil
-		}
-		return add(x.Offset, x.Length)
-	})
+	err := manifest.DataRanges(d.ctx, d, d.root, start, end-start, add)
 	if footer := max(offset, end); err == nil && footer < offset+length {
 		return add(footer, offset+length-footer)
 	}
 	return err
 }
 
-func (fs *Files) layout(d *Disk) (*diskformat.QCOW2View, error) {
-	if view, ok := fs.layouts.Get(d.disk.ID); ok {
-		return view, nil
+func (fs *Files) layout(d *Disk) (*diskformat.QCOW2Outline, error) {
+	if layout, ok := fs.layouts.Get(d.disk.ID); ok {
+		return layout, nil
 	}
-	view, err := diskformat.NewQCOW2View(d.Size(), func(add func(at, n int64) error) error {
-		return d.extents(0, d.Size(), add)
-	})
+	layout, err := diskformat.NewQCOW2Outline(d.Size(), d.qcow2Amounts)
 	if err == nil {
-		fs.layouts.Add(d.disk.ID, view)
+		fs.layouts.Add(d.disk.ID, layout)
 	}
-	return view, err
+	return layout, err
+}
+
+// qcow2Amounts lists the amounts for diskformat.NewQCOW2Outline. With the usual parameters, holes consist of whole
+// clusters. The data bytes of a span then give its number of clusters, and no leaf is read.
+func (d *Disk) qcow2Amounts(add func(at, n int64) error) error {
+	span := d.root.Shape().Span
+	if d.root.Params.HoleBlock%diskformat.QCOW2Cluster != 0 || diskformat.QCOW2TableRange%span != 0 {
+		return d.extents(0, d.Size(), add)
+	}
+	return manifest.Refs(d.ctx, d, d.root, func(ref manifest.SpanRef) error { return add(ref.Span*span, ref.Bytes) })
 }

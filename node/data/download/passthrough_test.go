@@ -74,21 +74,31 @@ func (s *storedDisk) DataKey(context.Context) (*frame.Key, error) {
 
 // storedAs publishes disks into one repository and serves the last one.
 func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ...servetest.Disk) *storedDisk {
-	region, s := servetest.In(t, servetest.Memory(), string(domain), 1), state.New()
-	disk := &gallery.Disk{ID: "d", Domain: domain}
-	d := &storedDisk{Store: region.Store, t: t, region: region, disk: disk, content: versions[len(versions)-1]}
+	d := newStoredDisk(t, servetest.In(t, servetest.Memory(), string(domain), 1), domain)
+	var bases []chunk.ID
+	for _, d.content = range versions {
+		d.disk.Root = d.region.Publish(servetest.Disk(d.content), servetest.Params(), bases...).Root
+		bases = append(bases, d.disk.Root)
+	}
+	d.serve(cacheBytes)
+	return d
+}
+
+func newStoredDisk(t *testing.T, region *servetest.Region, domain gallery.Domain) *storedDisk {
+	d := &storedDisk{Store: region.Store, t: t, region: region, disk: &gallery.Disk{ID: "d", Domain: domain}}
 	if domain.Encrypted() {
 		d.key, _ = frame.NewKey(make([]byte, frame.KeySize))
 		region.Repo.Encryption = d
 	}
-	var bases []chunk.ID
-	for _, content := range versions {
-		disk.Root = region.Publish(content, servetest.Params(), bases...).Root
-		bases = append(bases, disk.Root)
-	}
+	return d
+}
+
+// serve starts the node, once the disk is in its region.
+func (s *storedDisk) serve(cacheBytes int64) {
+	t, region, disk, cluster := s.t, s.region, s.disk, state.New()
 	row := &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: "a", Slot: 1}, Domain: disk.Domain, Store: "s",
 		State: gallery.ReplicaCompleted}
-	tx := s.Begin(1, 1, time.Now())
+	tx := cluster.Begin(1, 1, time.Now())
 	state.Put(tx, row)
 	state.Put(tx, &gallery.Repository{Key: row.Repository(), Segments: stores.Segments(region.Live)})
 	state.Put(tx, &gallery.Store{ID: "s", Region: "a", Name: "s", State: gallery.StoreOK})
@@ -96,14 +106,13 @@ func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ..
 		t.Fatal(err)
 	}
 	pool := buffer.New(24 << 20)
-	repos := stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: pool, Decoder: d,
-		Keys: oneKey{d}})
+	repos := stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: pool, Decoder: s,
+		Keys: oneKey{s}})
 	t.Cleanup(func() { _ = repos.Close() })
-	repos.Add("s", compose.Wrap(d, compose.Options{}))
-	d.files = NewFiles(New(Options{Region: "a", State: nodetest.State(s.View), Repos: repos, Limits: withReadCache(cacheBytes),
-		Serve:     serve.Options{Pool: pool, Decoder: d, Encoder: d},
+	repos.Add("s", compose.Wrap(s, compose.Options{}))
+	s.files = NewFiles(New(Options{Region: "a", State: nodetest.State(cluster.View), Repos: repos, Limits: withReadCache(cacheBytes),
+		Serve:     serve.Options{Pool: pool, Decoder: s, Encoder: s},
 		Fallbacks: holders(nil)}))
-	return d
 }
 
 var formats = []diskformat.Output{diskformat.OutputRaw, diskformat.OutputQCOW2, diskformat.OutputVHD}
@@ -122,7 +131,15 @@ func (s *storedDisk) plain(f fileserver.File, format diskformat.Output) []byte {
 	if _, err := f.ReadAt(got, 0); err != nil {
 		s.t.Fatal(err)
 	}
-	if view, _ := s.files.layouts.Get(s.disk.ID); format == diskformat.OutputQCOW2 {
+	if format == diskformat.OutputQCOW2 {
+		view, _ := diskformat.NewQCOW2View(int64(len(s.content)), func(add func(at, n int64) error) error {
+			for at := 0; at < len(s.content); at += diskformat.QCOW2Cluster {
+				if cluster := s.content[at:min(len(s.content), at+diskformat.QCOW2Cluster)]; len(bytes.Trim(cluster, "\x00")) > 0 {
+					_ = add(int64(at), int64(len(cluster)))
+				}
+			}
+			return nil
+		})
 		view.Reader(bytes.NewReader(s.content)).ReadAt(want, 0)
 	} else {
 		want = s.content
