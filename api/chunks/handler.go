@@ -215,6 +215,10 @@ func version(r *http.Request) (Version, error) {
 // GetManifest serves GET .../{v}/disks/{lun}/tree.
 func (h *Handler) GetManifest(w http.ResponseWriter, r *http.Request) {
 	v, err := version(r)
+	var part TreePart
+	if err == nil {
+		part, err = parseTreePart(r.URL.Query())
+	}
 	if err != nil {
 		respond.Error(h.log, w, r, err)
 		return
@@ -222,7 +226,7 @@ func (h *Handler) GetManifest(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get(v1.UncountedHeader) != "1" {
 		audit.Content(r.Context())
 	}
-	h.stream(w, r, func(out *wire.Writer) error { return h.d.Tree(r.Context(), v, out) })
+	h.stream(w, r, func(out *wire.Writer) error { return h.d.Tree(r.Context(), v, part, out) })
 }
 
 // readRequest parses a request for frames or presigned URLs. The path names the disk, and the body lists the chunks.

@@ -42,8 +42,8 @@ type Version struct {
 
 // Disks is what the download routes need from the node.
 type Disks interface {
-	// Tree writes the nodes of the disk's manifest.
-	Tree(ctx context.Context, d Version, w *wire.Writer) error
+	// Tree writes nodes of the disk's manifest.
+	Tree(ctx context.Context, d Version, part TreePart, w *wire.Writer) error
 	// Frames writes frames that hold the requested chunks. It refuses a chunk that is not in its span. With unchecked
 	// it skips verification; see v1.UncheckedHeader.
 	Frames(ctx context.Context, d Version, asks []Ask, unchecked bool, w *wire.Writer) error

@@ -56,6 +56,15 @@ const (
 // UncountedHeader, set to "1", says that a request for a disk's tree does not start a download.
 const UncountedHeader = "Loggia-Uncounted"
 
+// Query parameters that select a part of a disk's tree. Nodes of earlier releases ignore them and send the whole tree.
+const (
+	OutlineAboveParam = "outlineAbove" // omit the leaves if the disk has more chunks than this
+	SpansParam        = "spans"        // send only the leaves of these spans, which are separated by commas
+)
+
+// MaxTreeSpans limits the spans in SpansParam.
+const MaxTreeSpans = 64
+
 // SeedHeader, in a request for frames, says that the client accepts deltas (docs/reference/formats/wire.md). Its value is the root
 // of the client's seed in hexadecimal, or all zeros if that is unknown.
 const SeedHeader = "Loggia-Seed"

@@ -23,8 +23,8 @@ type Export interface {
 	Read(ctx context.Context, p []byte, off int64) error
 	// ReadCached fills p if that needs no network, and reports whether it did.
 	ReadCached(p []byte, off int64) bool
-	// Extent returns the length, from 1 to limit, of the hole or data that starts at off.
-	Extent(off, limit int64) (length int64, hole bool)
+	// BlockStatus returns the length, from 1 to limit, of the hole or data that starts at off. It may need the network.
+	BlockStatus(ctx context.Context, off, limit int64) (length int64, hole bool, err error)
 }
 
 const handshakeTimeout = time.Minute

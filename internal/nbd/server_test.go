@@ -28,7 +28,12 @@ func (h halfHole) ReadCached(p []byte, off int64) bool {
 	return h.Read(context.Background(), p, off) == nil
 }
 
-func (halfHole) Extent(off, limit int64) (int64, bool) { return min(limit, 4096-off%4096), off >= 4096 }
+func (halfHole) BlockStatus(_ context.Context, off, limit int64) (int64, bool, error) {
+	if off == 13 {
+		return 0, false, errors.New("gone")
+	}
+	return min(limit, 4096-off%4096), off >= 4096, nil
+}
 
 type recorder struct{ bytes.Buffer }
 
@@ -87,6 +92,7 @@ func TestRequests(t *testing.T) {
 		"structured read":    {structuredStart, command(cmdRead, 0, 5, 1), chunk(replyData, uint64(5), byte(7))},
 		"structured failure": {structuredStart, command(cmdRead, 0, 13, 1), chunk(replyError, errnoIO, uint16(4), []byte("gone"))},
 		"extents":            {structuredStart, command(cmdBlockStatus, 0, 96, 5000), chunk(replyBlockStatus, []uint32{0, 4000, 0, 1000, 3})},
+		"unknown extent":     {structuredStart, command(cmdBlockStatus, 0, 13, 1), chunk(replyError, errnoIO, uint16(4), []byte("gone"))},
 		"one extent":         {structuredStart, command(cmdBlockStatus, flagOneExtent, 0, 5000), chunk(replyBlockStatus, []uint32{0, 4096, 0})},
 	} {
 		if _, got := converse(t.Context(), encode(c.start, c.requests, command(cmdDisconnect, 0, 0, 0))); !bytes.Equal(got, c.want) {

@@ -49,8 +49,8 @@ type request struct {
 	Length         uint32
 }
 
-// transmit serves requests. Reads run concurrently, so a cache miss does not delay a hit. A lone small hit is
-// served directly: a boot loader makes a thousand of them in a row, and would wait for a thread to wake up each time.
+// transmit serves requests. Reads and block status run concurrently, so a cache miss does not delay a hit. A lone small
+// hit is served directly: a boot loader makes a thousand of them in a row, and would wait for a thread to wake up each time.
 func (s *session) transmit(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var reads sync.WaitGroup
@@ -59,6 +59,17 @@ func (s *session) transmit(ctx context.Context) error {
 	defer cancel()
 
 	memory := semaphore.NewWeighted(maxRead)
+	start := func(bytes int64, serve func()) error {
+		weight := max(bytes, maxRead/maxPending)
+		if err := memory.Acquire(ctx, weight); err != nil {
+			return err
+		}
+		reads.Go(func() {
+			defer memory.Release(weight)
+			serve()
+		})
+		return nil
+	}
 	direct := make([]byte, maxDirect)
 	for {
 		var r request
@@ -74,6 +85,7 @@ func (s *session) transmit(ctx context.Context) error {
 			}
 		}
 
+		var err error
 		switch errno, message := s.validate(r); {
 		case errno != 0:
 			s.fail(r, errno, message)
@@ -83,18 +95,14 @@ func (s *session) transmit(ctx context.Context) error {
 		case r.Command == cmdFlush:
 			s.send(encode(magicSimple, uint32(0), r.Cookie))
 		case r.Command == cmdBlockStatus:
-			s.blockStatus(r)
+			err = start(0, func() { s.blockStatus(ctx, r) })
 		case r.Length <= maxDirect && s.in.Buffered() == 0 && s.export.ReadCached(direct[:r.Length], int64(r.Offset)):
 			s.sendData(r, direct[:r.Length])
 		default:
-			weight := max(int64(r.Length), maxRead/maxPending)
-			if err := memory.Acquire(ctx, weight); err != nil {
-				return err
-			}
-			reads.Go(func() {
-				defer memory.Release(weight)
-				s.read(ctx, r)
-			})
+			err = start(int64(r.Length), func() { s.read(ctx, r) })
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
@@ -142,14 +150,22 @@ func (s *session) sendData(r request, data []byte) {
 	}
 }
 
-func (s *session) blockStatus(r request) {
+func (s *session) blockStatus(ctx context.Context, r request) {
 	payload := encode(allocationID)
 	limit := maxExtents
 	if r.Flags&flagOneExtent != 0 {
 		limit = 1
 	}
 	for off, end := int64(r.Offset), int64(r.Offset)+int64(r.Length); off < end && limit > 0; limit-- {
-		length, hole := s.export.Extent(off, end-off)
+		length, hole, err := s.export.BlockStatus(ctx, off, end-off)
+		if ctx.Err() != nil { // no reply, as for a read
+			return
+		}
+		if err != nil {
+			s.log.Error("block status failed", "offset", off, "error", err)
+			s.fail(r, errnoIO, fmt.Sprintf("%.500s", err))
+			return
+		}
 		var state uint32
 		if hole {
 			state = stateHoleAndZero

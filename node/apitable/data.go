@@ -70,7 +70,7 @@ func (h Handlers) downloads() []Route {
 			Action:  versionsType + "/read",
 			At:      authz.Version,
 			Shared:  true,
-			Params:  "zone avoidStores",
+			Params:  "zone avoidStores tree.outlineAbove tree.spans",
 			Handler: custom(h.Chunks.GetManifest, nil, records),
 		},
 		{

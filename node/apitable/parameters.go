@@ -112,6 +112,9 @@ var Parameters = map[string]Parameter{
 	"status.after":    query("after", text, "The previous page's next"),
 	"status.problems": query("problems", oneOf("all", "none"), "Problems to list; none makes the request cheaper"),
 
+	"tree.outlineAbove": query(v1.OutlineAboveParam, integer, "Omit the leaves if the disk has more chunks than this"),
+	"tree.spans":        query(v1.SpansParam, text, "Send only the leaves of these spans; at most 64, comma-separated"),
+
 	"host.image": query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a held version, a followed channel or latest"),
 	"host.label": query("label", text, "KEY=VALUE; repeatable, and all must match"),
 	"host.state": query("state", oneOf("new", "offline", "failed", "updating", "ready", "revoked", "duplicate", "pinned", "away"),

@@ -5,13 +5,10 @@ package lazy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,7 +19,6 @@ import (
 	"loggia/internal/userdir"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
-	"loggia/transfer/manifest"
 	"loggia/transfer/pull"
 )
 
@@ -52,8 +48,9 @@ func (e extent) copyTo(p []byte, off int64, data []byte) {
 // Disk is a remote disk that is read through the cache. It is safe for concurrent use, except for Close.
 type Disk struct {
 	source  pull.Source
-	root    manifest.Root
-	extents []extent // ascending; the gaps are holes
+	parts   PartSource
+	outline outline
+	leaves  *leafStore
 	cache   *chunkcache.Cache
 	decoder *codec.Decoder
 	log     *slog.Logger
@@ -70,16 +67,19 @@ type Disk struct {
 	fetches sync.WaitGroup
 
 	demandSlots, backgroundSlots chan struct{} // semaphores
+	leafSlots, wholeTree         chan struct{} // semaphores
 	fetched                      atomic.Int64
 	lastMiss                     atomic.Pointer[time.Time]
 	readWarning, writeWarning    rate.Sometimes
 	readAhead                    readAhead
 
-	mu       sync.Mutex
-	inFlight map[chunk.ID]*pending
+	mu           sync.Mutex
+	inFlight     map[chunk.ID]*pending
+	leafRequests map[int64]*leafRequest // by span
 }
 
-// Open downloads and verifies the manifest. It takes 48 bytes of memory per chunk.
+// Open downloads and verifies the manifest. If the source is a PartSource and the disk is large, the leaves are left until
+// they are needed.
 func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -95,11 +95,19 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 
 	d := &Disk{
 		source:          source,
+		parts:           wholeTrees{source},
+		leaves:          newLeafStore(o.CacheDir),
 		log:             o.Log,
 		cacheSize:       o.CacheSize,
 		inFlight:        map[chunk.ID]*pending{},
 		demandSlots:     make(chan struct{}, demandRequests),
 		backgroundSlots: make(chan struct{}, backgroundRequests),
+		leafRequests:    map[int64]*leafRequest{},
+		leafSlots:       make(chan struct{}, demandRequests),
+		wholeTree:       make(chan struct{}, 1),
+	}
+	if parts, ok := source.(PartSource); ok {
+		d.parts = parts
 	}
 	d.readWarning.Interval, d.writeWarning.Interval = time.Minute, time.Minute
 	d.lastMiss.Store(&time.Time{})
@@ -107,47 +115,20 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 	if d.cache, err = chunkcache.Open(ctx, o.CacheDir, o.CacheSize); err != nil {
 		return nil, fmt.Errorf("open the cache: %w", err)
 	}
-	if err := d.loadManifest(ctx, o.Root); err != nil {
+	err = d.parts.Outline(ctx, smallDiskChunks, func(in pull.NodeReader) (err error) {
+		d.outline, err = readOutline(ctx, &nodeStream{in: in}, o.Root, d.leaves.put)
+		return err
+	})
+	if err != nil {
+		d.leaves.close()
 		return nil, fmt.Errorf("read the manifest: %w", err)
 	}
 	if d.decoder, err = codec.NewDecoder(decoders); err != nil {
+		d.leaves.close()
 		return nil, err
 	}
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return d, nil
-}
-
-// nodeStream adapts a stream of nodes to manifest.Getter for one walk. It ignores the requested id, because the walk
-// requests nodes in the order of the stream and verifies each.
-type nodeStream struct{ pull.NodeReader }
-
-func (s nodeStream) Node(context.Context, chunk.ID) ([]byte, error) {
-	node, err := s.Next()
-	if errors.Is(err, io.EOF) { // a walk would mistake io.EOF for the end of the tree
-		err = io.ErrUnexpectedEOF
-	}
-	return node, err
-}
-
-func (d *Disk) loadManifest(ctx context.Context, root chunk.ID) error {
-	tree, err := d.source.Tree(ctx)
-	if err != nil {
-		return err
-	}
-	defer tree.Close()
-	if d.root, err = manifest.Open(ctx, nodeStream{tree}, root); err != nil {
-		return err
-	}
-	return manifest.Walk(ctx, nodeStream{tree}, d.root, func(span int64, leaf *manifest.Leaf) error {
-		at := span * d.root.Shape().Span
-		for _, e := range leaf.Entries {
-			if !e.Hole() {
-				d.extents = append(d.extents, extent{chunk.Ref{ID: e.ID, Length: e.Length}, at})
-			}
-			at += int64(e.Length)
-		}
-		return nil
-	})
 }
 
 // Close stops all fetches. Other calls must have returned.
@@ -155,50 +136,37 @@ func (d *Disk) Close() {
 	d.cancel()
 	d.fetches.Wait()
 	d.decoder.Close()
+	d.leaves.close()
 }
 
-func (d *Disk) Size() int64 { return d.root.Length }
+func (d *Disk) Size() int64 { return d.outline.root.Length }
 
 // Fetched returns the compressed bytes received so far, without the manifest.
 func (d *Disk) Fetched() int64 { return d.fetched.Load() }
-
-// extentAt returns the number of the first extent that ends after off.
-func (d *Disk) extentAt(off int64) int {
-	return sort.Search(len(d.extents), func(i int) bool { return d.extents[i].end() > off })
-}
-
-func (d *Disk) overlapping(start, end int64) []extent {
-	rest := d.extents[d.extentAt(start):]
-	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].at >= end })]
-}
-
-// Extent returns the length, at most limit, of the hole or data that starts at off.
-func (d *Disk) Extent(off, limit int64) (length int64, hole bool) {
-	extents := d.overlapping(off, off+limit)
-	if len(extents) == 0 {
-		return limit, true
-	}
-	if extents[0].at > off {
-		return extents[0].at - off, true
-	}
-	for len(extents) > 1 && extents[1].at == extents[0].end() {
-		extents = extents[1:]
-	}
-	return min(limit, extents[0].end()-off), false
-}
 
 // Read fills p with the bytes at off.
 func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 	if off < 0 || off > d.Size()-int64(len(p)) {
 		return fmt.Errorf("%d bytes at offset %d are outside the %d-byte disk", len(p), off, d.Size())
 	}
-	missing := d.readCached(p, off)
-	if len(missing) > 0 {
+	end := off + int64(len(p))
+	runs, local := d.localChunks(off, end)
+	if !local {
+		d.misses.add(1)
+		defer d.misses.add(-1)
+		d.lastMiss.Store(new(time.Now()))
+		var err error
+		if runs, err = d.chunks(ctx, off, end); err != nil {
+			return err
+		}
+	}
+	missing := d.readCached(p, off, runs)
+	if local && len(missing) > 0 {
 		d.misses.add(1)
 		defer d.misses.add(-1)
 	}
 	results := d.request(missing, d.demandSlots)
-	d.prefetch(d.readAhead.next(off, off+int64(len(p))))
+	d.prefetch(d.readAhead.next(off, end))
 	for i := range results {
 		d.lastMiss.Store(new(time.Now()))
 		data, err := results[i].wait(ctx, missing[i])
@@ -217,26 +185,32 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 // ReadCached is like Read, but never waits for the network. If the cache lacks any of the bytes, it returns false, and
 // the content of p is undefined.
 func (d *Disk) ReadCached(p []byte, off int64) bool {
-	if off < 0 || off > d.Size()-int64(len(p)) || len(d.readCached(p, off)) > 0 {
+	if off < 0 || off > d.Size()-int64(len(p)) {
 		return false
 	}
-	d.prefetch(d.readAhead.next(off, off+int64(len(p))))
+	end := off + int64(len(p))
+	runs, local := d.localChunks(off, end)
+	if !local || len(d.readCached(p, off, runs)) > 0 {
+		return false
+	}
+	d.prefetch(d.readAhead.next(off, end))
 	return true
 }
 
 // readCached adds the read to d.recording and fills p from the cache. It returns the extents that are not cached, and
 // leaves their part of p zeroed.
-func (d *Disk) readCached(p []byte, off int64) (missing []extent) {
+func (d *Disk) readCached(p []byte, off int64, runs []chunkRun) (missing []extent) {
 	clear(p)
-	extents := d.overlapping(off, off+int64(len(p)))
-	d.recording.add(d.extentAt(off), extents)
 	last := d.lastRead.Load()
 	var others []extent
-	for _, e := range extents {
-		if last != nil && last.ID == e.ID && len(last.Data) == int(e.Length) {
-			e.copyTo(p, off, last.Data)
-		} else {
-			others = append(others, e)
+	for _, r := range runs {
+		d.recording.add(r)
+		for _, e := range r.extents {
+			if last != nil && last.ID == e.ID && len(last.Data) == int(e.Length) {
+				e.copyTo(p, off, last.Data)
+			} else {
+				others = append(others, e)
+			}
 		}
 	}
 

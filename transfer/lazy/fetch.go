@@ -81,7 +81,7 @@ func (d *Disk) request(extents []extent, slots chan struct{}) []*pending {
 		}
 		started[e.ID] = results[i]
 		results[i].background = slots == d.backgroundSlots
-		if span := e.at / d.root.Shape().Span; len(wants) == 0 || wants[len(wants)-1].Span != span {
+		if span := e.at / d.outline.root.Shape().Span; len(wants) == 0 || wants[len(wants)-1].Span != span {
 			wants = append(wants, pull.Want{Span: span})
 		}
 		wants[len(wants)-1].IDs = append(wants[len(wants)-1].IDs, e.ID)

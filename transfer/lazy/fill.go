@@ -21,10 +21,17 @@ const (
 )
 
 // Pin reserves cache space for the whole disk and keeps its chunks from eviction until the result is closed.
+// It reads the whole manifest.
 func (d *Disk) Pin(ctx context.Context) (io.Closer, error) {
 	chunks := map[chunk.ID]uint32{}
-	for _, e := range d.extents {
-		chunks[e.ID] = e.Length
+	err := d.eachSpan(ctx, func(extents []extent) error {
+		for _, e := range extents {
+			chunks[e.ID] = e.Length
+		}
+		return ctx.Err()
+	})
+	if err != nil {
+		return nil, err
 	}
 	return d.cache.Pin(ctx, chunks)
 }
@@ -34,12 +41,26 @@ func (d *Disk) Pin(ctx context.Context) (io.Closer, error) {
 func (d *Disk) Fill(ctx context.Context) error {
 	group, batchCtx := errgroup.WithContext(ctx)
 	group.SetLimit(fillRequests)
-	for batch := range slices.Chunk(d.extents, fillBatch) {
+	start := func(batch []extent) {
 		if batchCtx.Err() == nil {
 			group.Go(func() error { return d.fill(batchCtx, batch) })
 		}
 	}
-	return cmp.Or(group.Wait(), ctx.Err())
+	var batch []extent
+	err := d.eachSpan(batchCtx, func(extents []extent) error {
+		for _, e := range extents {
+			batch = append(batch, e)
+			if len(batch) == fillBatch {
+				start(batch)
+				batch = nil
+			}
+		}
+		return batchCtx.Err()
+	})
+	if err == nil && len(batch) > 0 {
+		start(batch)
+	}
+	return cmp.Or(group.Wait(), err, ctx.Err())
 }
 
 func (d *Disk) fill(ctx context.Context, batch []extent) error {

@@ -1,8 +1,10 @@
 package lazy
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sync"
 )
 
@@ -18,26 +20,26 @@ var errBadHint = errors.New("the hint is malformed or has an unknown format")
 
 // recording lists the chunks that Read has accessed, cached or not, in the order of their first read.
 type recording struct {
-	mu    sync.Mutex
-	seen  []bool // by chunk number; nil unless the disk records
-	order []int
-	data  int64
+	mu      sync.Mutex
+	lengths map[int]uint32 // of the chunks in order, by number; nil unless the disk records
+	order   []int
+	data    int64
 }
 
 // Record starts to record the order of reads. Read-ahead, Prefetch and Fill do not count.
 func (d *Disk) Record() {
 	d.recording.mu.Lock()
 	defer d.recording.mu.Unlock()
-	d.recording.seen = make([]bool, len(d.extents))
+	d.recording.lengths = map[int]uint32{}
 }
 
-// add records a read of consecutive extents, the first of which has the given number.
-func (r *recording) add(first int, extents []extent) {
+// add records a read.
+func (r *recording) add(read chunkRun) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i, e := range extents {
-		if n := first + i; r.seen != nil && !r.seen[n] && r.data < maxHintData {
-			r.seen[n] = true
+	for i, e := range read.extents {
+		if n := read.first + i; r.lengths != nil && r.lengths[n] == 0 && r.data < maxHintData {
+			r.lengths[n] = e.Length
 			r.order = append(r.order, n)
 			r.data = r.data + int64(e.Length)
 		}
@@ -51,7 +53,7 @@ func (d *Disk) Hint(limit int) (hint []byte, data int64) {
 	defer d.recording.mu.Unlock()
 	hint, count := encodeHint(d.recording.order, limit)
 	for _, n := range d.recording.order[:count] {
-		data += int64(d.extents[n].Length)
+		data += int64(d.recording.lengths[n])
 	}
 	return hint, data
 }
@@ -75,12 +77,17 @@ func encodeHint(order []int, limit int) (hint []byte, count int) {
 	return hint, count
 }
 
-// decodeHint reads an untrusted hint for a disk with the given number of chunks. No chunk may occur twice.
-func decodeHint(hint []byte, chunks int) (order []int, _ error) {
+// run is consecutive chunks, by their numbers.
+type run struct{ first, count int }
+
+func (r run) end() int { return r.first + r.count }
+
+// decodeHint reads an untrusted hint for a disk with the given number of chunks. No chunk may occur twice. The result has
+// no empty run.
+func decodeHint(hint []byte, chunks int) (runs []run, _ error) {
 	if len(hint) == 0 || hint[0] != hintFormat {
 		return nil, errBadHint
 	}
-	seen := make([]bool, chunks)
 	for rest, next := hint[1:], 0; len(rest) > 0; {
 		distance, n := binary.Varint(rest)
 		if n <= 0 || distance < int64(-next) || distance >= int64(chunks-next) {
@@ -91,13 +98,17 @@ func decodeHint(hint []byte, chunks int) (order []int, _ error) {
 		if m <= 0 || length > uint64(chunks-next) {
 			return nil, errBadHint
 		}
-		for rest = rest[n+m:]; length > 0; length, next = length-1, next+1 {
-			if seen[next] {
-				return nil, errBadHint
-			}
-			seen[next] = true
-			order = append(order, next)
+		if length > 0 {
+			runs = append(runs, run{next, int(length)})
+		}
+		next += int(length)
+		rest = rest[n+m:]
+	}
+	sorted := slices.SortedFunc(slices.Values(runs), func(a, b run) int { return cmp.Compare(a.first, b.first) })
+	for i := 1; i < len(sorted); i++ {
+		if sorted[i].first < sorted[i-1].end() {
+			return nil, errBadHint
 		}
 	}
-	return order, nil
+	return runs, nil
 }

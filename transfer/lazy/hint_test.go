@@ -19,13 +19,32 @@ import (
 
 const hintLimit = 1000
 
-func hintOfAll(d *Disk) []byte {
-	order := make([]int, len(d.extents))
-	for i := range order {
-		order[i] = i
+func numbersOf(runs []run) (order []int) {
+	for _, r := range runs {
+		for n := r.first; n < r.end(); n++ {
+			order = append(order, n)
+		}
 	}
-	hint, _ := encodeHint(order, hintLimit)
+	return order
+}
+
+func decodeOrder(hint []byte, chunks int) ([]int, error) {
+	runs, err := decodeHint(hint, chunks)
+	return numbersOf(runs), err
+}
+
+func hintOfAll(d *Disk) []byte {
+	hint, _ := encodeHint(numbersOf([]run{{0, int(d.outline.root.Chunks)}}), hintLimit)
 	return hint
+}
+
+// extentsOf lists all chunks of a disk, so that their positions are their numbers in a hint.
+func extentsOf(t *testing.T, d *Disk) (all []extent) {
+	must(t, d.eachSpan(t.Context(), func(extents []extent) error {
+		all = append(all, extents...)
+		return nil
+	}))
+	return all
 }
 
 func TestPrefetchedBootNeedsNoSource(t *testing.T) {
@@ -44,8 +63,8 @@ func TestPrefetchedBootNeedsNoSource(t *testing.T) {
 	cold.Record()
 	boot(cold)
 	hint, data := cold.Hint(hintLimit)
-	order, err := decodeHint(hint, len(cold.extents))
-	if must(t, err); order[0] != cold.extentAt(7*mib) || data < mib+300_000 || data > 2*mib {
+	order, err := decodeOrder(hint, len(extentsOf(t, cold)))
+	if must(t, err); extentsOf(t, cold)[order[0]].at != 7*mib || data < mib+300_000 || data > 2*mib {
 		t.Errorf("recorded %d bytes in the order %v", data, order)
 	}
 
@@ -73,8 +92,8 @@ func TestPrefetchRespectsTheCache(t *testing.T) {
 	s, dir := publish(t, servetest.Solid(servetest.Random(t), 32*mib)), t.TempDir()
 	d := s.open(t, dir, 4*mib)
 	must(t, d.Prefetch(t.Context(), hintOfAll(d)))
-	if d.fetches.Wait(); d.Fetched() > 3*mib || !d.cache.Has(d.extents[0].ID) {
-		t.Errorf("fetched %d bytes into a 4 MiB cache; it has the first chunk: %v", d.Fetched(), d.cache.Has(d.extents[0].ID))
+	if d.fetches.Wait(); d.Fetched() > 3*mib || !d.cache.Has(extentsOf(t, d)[0].ID) {
+		t.Errorf("fetched %d bytes into a 4 MiB cache; it has the first chunk: %v", d.Fetched(), d.cache.Has(extentsOf(t, d)[0].ID))
 	}
 	dir = t.TempDir()
 	d = s.open(t, dir, 64*mib)
@@ -132,11 +151,11 @@ func TestPrefetchGivesWayToReadsAndCannotFailThem(t *testing.T) {
 		g.prefetches <- nil
 		wantRequests(prefetchRequests)
 		time.Sleep(time.Minute) // no read waits
-		ahead := d.extents[prefetchBatch].at
+		ahead := extentsOf(t, d)[prefetchBatch].at
 		d.prefetch(ahead, ahead+2*maxReadAhead)
 		wantRequests(prefetchRequests) // read-ahead finds all its chunks in flight
 
-		go s.check(t, d, d.extents[2*prefetchBatch].at, 1) // joins a prefetch request
+		go s.check(t, d, extentsOf(t, d)[2*prefetchBatch].at, 1) // joins a prefetch request
 		synctest.Wait()
 		for range prefetchRequests {
 			g.prefetches <- errOffline
@@ -155,7 +174,7 @@ func TestPrefetchGivesWayToReadsAndCannotFailThem(t *testing.T) {
 func TestHintKeepsTheFirstReadsThatFit(t *testing.T) {
 	order := servetest.Random(t).Perm(100_000)
 	hint, count := encodeHint(order, hintLimit)
-	got, err := decodeHint(hint, len(order))
+	got, err := decodeOrder(hint, len(order))
 	if must(t, err); len(hint) > hintLimit || count < hintLimit/5 || !slices.Equal(got, order[:count]) {
 		t.Errorf("%d bytes hold %d chunks, and %d are decoded", len(hint), count, len(got))
 	}
@@ -171,12 +190,12 @@ func FuzzDecodeHint(f *testing.F) {
 	}
 	f.Add([]byte{1, 20, 3, 25, 2})
 	f.Fuzz(func(t *testing.T, hint []byte) {
-		order, _ := decodeHint(hint, chunks)
+		order, _ := decodeOrder(hint, chunks)
 		if len(order) > chunks || slices.ContainsFunc(order, func(n int) bool { return n < 0 || n >= chunks }) {
 			t.Fatalf("decoded %v", order)
 		}
 		encoded, _ := encodeHint(order, hintLimit)
-		if again, err := decodeHint(encoded, chunks); err != nil || !slices.Equal(again, order) {
+		if again, err := decodeOrder(encoded, chunks); err != nil || !slices.Equal(again, order) {
 			t.Errorf("%v became %v: %v", order, again, err)
 		}
 	})

@@ -19,27 +19,19 @@ const (
 // evict each other. While a read waits for a request of its own, Prefetch has only one request in flight. It stops at
 // the first error, which does not affect reads.
 func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
-	order, err := decodeHint(hint, len(d.extents))
+	runs, err := decodeHint(hint, int(d.outline.root.Chunks))
 	if err != nil {
 		return err
 	}
-
-	budget := min(maxHintData, d.cacheSize/2)
-	for i, n := range order {
-		budget -= int64(d.extents[n].Length)
-		if budget < 0 {
-			order = order[:i]
-			break
-		}
-	}
+	order := d.newHintReader(runs, min(maxHintData, d.cacheSize/2))
 
 	var requests []func() error // each waits for one request; oldest first
-	for failures := d.cacheFailures.Load(); len(order) > 0 || len(requests) > 0; {
+	for failures := d.cacheFailures.Load(); !order.done() || len(requests) > 0; {
 		limit := prefetchRequests
 		if len(d.demandSlots) > 0 {
 			limit = 1
 		}
-		if len(order) == 0 || len(requests) >= limit {
+		if order.done() || len(requests) >= limit {
 			if err := cmp.Or(requests[0](), ctx.Err()); err != nil {
 				return err
 			}
@@ -51,11 +43,9 @@ func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
 			return errors.New("the cache is full or cannot be written")
 		}
 
-		var batch []extent
-		for ; len(order) > 0 && len(batch) < prefetchBatch; order = order[1:] {
-			if e := d.extents[order[0]]; !d.cache.Has(e.ID) {
-				batch = append(batch, e)
-			}
+		batch, err := order.nextUncached(ctx)
+		if err != nil {
+			return err
 		}
 		slices.SortFunc(batch, func(a, b extent) int { return cmp.Compare(a.at, b.at) }) // names each span once
 
@@ -70,4 +60,51 @@ func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
 		})
 	}
 	return nil
+}
+
+// hintReader finds the chunks of a hint, and fetches the leaves that list them as it gets there.
+type hintReader struct {
+	disk   *Disk
+	runs   []run  // that are left; each lies in one span
+	spans  []span // of each run
+	budget int64  // guest bytes that are left
+}
+
+func (d *Disk) newHintReader(runs []run, budget int64) *hintReader {
+	h := &hintReader{disk: d, budget: budget}
+	for _, r := range runs {
+		for _, s := range d.outline.holding(r) {
+			first := max(r.first, s.first)
+			h.runs = append(h.runs, run{first, min(r.end(), s.first+int(s.Count)) - first})
+			h.spans = append(h.spans, s)
+		}
+	}
+	return h
+}
+
+func (h *hintReader) done() bool { return len(h.runs) == 0 }
+
+// nextUncached returns the chunks for one request.
+func (h *hintReader) nextUncached(ctx context.Context) (batch []extent, _ error) {
+	for !h.done() && len(batch) < prefetchBatch {
+		extents, err := h.disk.extentsOf(ctx, h.spans[0], h.spans[1:])
+		if err != nil {
+			return nil, err
+		}
+		r := &h.runs[0]
+		e := extents[r.first-h.spans[0].first]
+		h.budget -= int64(e.Length)
+		if h.budget < 0 {
+			h.runs = nil
+			break
+		}
+		if !h.disk.cache.Has(e.ID) {
+			batch = append(batch, e)
+		}
+		*r = run{r.first + 1, r.count - 1}
+		if r.count == 0 {
+			h.runs, h.spans = h.runs[1:], h.spans[1:]
+		}
+	}
+	return batch, nil
 }

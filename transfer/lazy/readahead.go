@@ -41,14 +41,29 @@ func (r *readAhead) next(start, end int64) (from, to int64) {
 	return from, to
 }
 
+// prefetch starts to fetch the chunks of a range. It does not wait, not even for their leaves.
 func (d *Disk) prefetch(from, to int64) {
 	if len(d.backgroundSlots) == cap(d.backgroundSlots) {
 		return
 	}
+	if runs, local := d.localChunks(from, to); local {
+		d.requestAbsent(runs)
+		return
+	}
+	d.fetches.Go(func() {
+		if runs, err := d.chunks(d.ctx, from, to); err == nil { // otherwise the read itself tries again
+			d.requestAbsent(runs)
+		}
+	})
+}
+
+func (d *Disk) requestAbsent(runs []chunkRun) {
 	var missing []extent
-	for _, e := range d.overlapping(from, to) {
-		if !d.cache.Has(e.ID) {
-			missing = append(missing, e)
+	for _, r := range runs {
+		for _, e := range r.extents {
+			if !d.cache.Has(e.ID) {
+				missing = append(missing, e)
+			}
 		}
 	}
 	d.request(missing, d.backgroundSlots)

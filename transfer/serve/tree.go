@@ -31,6 +31,34 @@ func Tree(ctx context.Context, g manifest.Getter, root chunk.ID, w NodeWriter) e
 	return nil
 }
 
+// Outline sends the nodes of manifest.Outline, verified. If the disk has at most maxChunks chunks, it is the same as Tree.
+func Outline(ctx context.Context, g manifest.Getter, root chunk.ID, maxChunks int64, w NodeWriter) error {
+	r, err := manifest.Open(ctx, g, root)
+	if err != nil {
+		return fmt.Errorf("send manifest: %w", err)
+	}
+	walk := manifest.Outline
+	if r.Chunks <= maxChunks {
+		walk = manifest.Nodes
+	}
+	if err := walk(ctx, g, r, func(_ chunk.ID, node []byte) error { return w.Node(node) }); err != nil {
+		return fmt.Errorf("send manifest: %w", err)
+	}
+	return nil
+}
+
+// Leaves sends the leaves of some spans, verified. It returns manifest.ErrNoLeaf for a span that has none.
+func Leaves(ctx context.Context, g manifest.Getter, root chunk.ID, spans []int64, w NodeWriter) error {
+	r, err := manifest.Open(ctx, g, root)
+	if err == nil {
+		err = manifest.LeafNodes(ctx, g, r, spans, func(_ chunk.ID, node []byte) error { return w.Node(node) })
+	}
+	if err != nil {
+		return fmt.Errorf("send manifest: %w", err)
+	}
+	return nil
+}
+
 // Beginning handles a request that includes a disk's root. It sends as many nodes of manifest.Beginning as fit in one
 // frame, because the client would request them next, at one round trip per level.
 //

@@ -139,12 +139,23 @@ func (r *Reader) Close(ctx context.Context) error {
 }
 
 // Tree implements chunks.Disks.
-func (r *Reader) Tree(ctx context.Context, d chunks.Version, w *wire.Writer) error {
+func (r *Reader) Tree(ctx context.Context, d chunks.Version, part chunks.TreePart, w *wire.Writer) error {
 	local, err := r.open(ctx, d)
 	if err != nil {
 		return err
 	}
-	return damaged(serve.Tree(ctx, local, local.disk.Root, w))
+	switch root := local.disk.Root; {
+	case part.Spans != nil:
+		err = serve.Leaves(ctx, local, root, part.Spans, w)
+	case part.OutlineAbove > 0:
+		err = serve.Outline(ctx, local, root, part.OutlineAbove, w)
+	default:
+		err = serve.Tree(ctx, local, root, w)
+	}
+	if errors.Is(err, manifest.ErrNoLeaf) {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "spans", Err: err}
+	}
+	return damaged(err)
 }
 
 // Frames implements chunks.Disks.

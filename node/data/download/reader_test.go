@@ -96,7 +96,7 @@ func TestStaleStateIsRefreshedBeforeRefusing(t *testing.T) {
 	} {
 		node := &laggingNode{age: tc.age, leader: tc.leader}
 		r := New(Options{State: nodetest.State(state.New().View), Reads: node, Versions: node})
-		if err := r.Tree(t.Context(), chunks.Version{}, nil); !errors.Is(err, tc.want) {
+		if err := r.Tree(t.Context(), chunks.Version{}, chunks.TreePart{}, nil); !errors.Is(err, tc.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
 		}
 	}

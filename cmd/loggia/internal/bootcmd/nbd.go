@@ -36,6 +36,7 @@ import (
 	"loggia/internal/printable"
 	"loggia/transfer/chunk"
 	"loggia/transfer/lazy"
+	"loggia/transfer/manifest"
 	"loggia/transfer/pull"
 )
 
@@ -237,10 +238,10 @@ func fillCache(ctx context.Context, disk *lazy.Disk, log *slog.Logger) {
 	}
 }
 
-// retryingSource is a pull.Source that retries fetches during an outage, or until an expired token is replaced. A guest
-// recovers from a stall, but rarely from an I/O error.
+// retryingSource is a pull.Source and a lazy.PartSource that retries fetches during an outage, or until an expired token
+// is replaced. A guest recovers from a stall, but rarely from an I/O error.
 type retryingSource struct {
-	pull.Source
+	*client.Disk
 	client  *client.Client
 	version v1.Version
 	disk    v1.Disk
@@ -251,7 +252,7 @@ type retryingSource struct {
 
 func newRetryingSource(cl *client.Client, v v1.Version, d v1.Disk, timeout time.Duration, log *slog.Logger) pull.Source {
 	return &retryingSource{
-		Source:  cl.Disk(v.Gallery, v.Image, v.Name, d.LUN),
+		Disk:    cl.Disk(v.Gallery, v.Image, v.Name, d.LUN),
 		client:  cl,
 		version: v,
 		disk:    d,
@@ -263,20 +264,32 @@ func newRetryingSource(cl *client.Client, v v1.Version, d v1.Disk, timeout time.
 
 // Fetch implements pull.Source.
 func (s *retryingSource) Fetch(ctx context.Context, want []pull.Want, checked bool, fn func([]byte, []chunk.Ref) error) error {
+	return s.retry(ctx, func(ctx context.Context) error { return s.Disk.Fetch(ctx, want, checked, fn) })
+}
+
+var _ lazy.PartSource = (*retryingSource)(nil)
+
+// Leaves implements lazy.PartSource.
+func (s *retryingSource) Leaves(ctx context.Context, spans []int64, read func(pull.NodeReader) error) error {
+	return s.retry(ctx, func(ctx context.Context) error { return s.Disk.Leaves(ctx, spans, read) })
+}
+
+func (s *retryingSource) retry(ctx context.Context, fetch func(context.Context) error) error {
 	if s.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.timeout)
 		defer cancel()
 	}
 	for {
-		err := s.Source.Fetch(ctx, want, checked, fn)
+		err := fetch(ctx)
 		is := func(kinds ...error) bool {
 			return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 		}
 		switch {
 		case err == nil:
 			return nil
-		case is(gallery.ErrNotFound, gallery.ErrInvalid) && s.deleted(ctx): // a starting node also reports "not found"
+		// A starting node also reports "not found". A version that was published again has other leaves.
+		case is(gallery.ErrNotFound, gallery.ErrInvalid, manifest.ErrDamaged) && s.deleted(ctx):
 			return fmt.Errorf("version %s was deleted or is no longer shared, and this part is not cached", s.version.Name)
 		case is(gallery.ErrInvalid, gallery.ErrForbidden, gallery.ErrNotAllowed, gallery.ErrVerification, pull.ErrVerification):
 			return err

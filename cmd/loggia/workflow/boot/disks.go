@@ -26,7 +26,9 @@ func (d LocalDisk) ReadCached(p []byte, off int64) bool {
 	return n == len(p)
 }
 
-func (LocalDisk) Extent(_, limit int64) (int64, bool) { return limit, false }
+func (LocalDisk) BlockStatus(_ context.Context, _, limit int64) (int64, bool, error) {
+	return limit, false, nil
+}
 
 // watchedDisk counts the pending reads of a disk, and aborts the run of QEMU if a read fails. That keeps a slow or
 // failing disk from being blamed on the guest.
