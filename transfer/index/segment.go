@@ -20,7 +20,7 @@ type Segment struct {
 	r           io.ReaderAt
 	file        *os.File // set by OpenFile, for Close
 	head        header
-	fanout      []uint32
+	fanout      []uint32  // nil if read on demand
 	table       []byte    // nil if read on demand
 	scratchPool sync.Pool // of *scratch
 }
@@ -57,28 +57,21 @@ func (s *Segment) scratch() *scratch {
 // Open reads the header and fan-out table of a segment of size bytes and checks their consistency. It does not verify
 // the segment's id, which Verify does at download. Close does not close r.
 func Open(r io.ReaderAt, size int64) (*Segment, error) {
-	if size < headerSize || size > MaxSegment {
-		return nil, damaged("segment of %d bytes", size)
-	}
-
-	b := make([]byte, headerSize)
-	if err := readAt(r, b, 0); err != nil {
-		return nil, err
-	}
-	h, err := decodeHeader(b, size)
+	s, err := OpenOnDemand(r, size)
 	if err != nil {
 		return nil, err
 	}
+	h := s.head
 
-	b = append(b, make([]byte, h.fanout())...)
-	if err := readAt(r, b[headerSize:], headerSize); err != nil {
+	b := make([]byte, h.packAt())
+	if err := readAt(r, b, 0); err != nil {
 		return nil, err
 	}
 	if binary.LittleEndian.Uint32(b[20:]) != checksum(b) {
 		return nil, damaged("checksum of header and fan-out")
 	}
 
-	s := &Segment{r: r, head: h, fanout: make([]uint32, h.fanout()/4)}
+	s.fanout = make([]uint32, h.fanout()/4)
 	last := uint32(0)
 	for i := range s.fanout {
 		s.fanout[i] = binary.LittleEndian.Uint32(b[headerSize+4*i:])
@@ -98,6 +91,23 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 		}
 	}
 	return s, nil
+}
+
+// OpenOnDemand is like Open, but keeps no table in memory, so each lookup takes up to two more reads. It checks only the
+// header, and is meant for a segment that has been verified.
+func OpenOnDemand(r io.ReaderAt, size int64) (*Segment, error) {
+	if size < headerSize || size > MaxSegment {
+		return nil, damaged("segment of %d bytes", size)
+	}
+	b := make([]byte, headerSize)
+	if err := readAt(r, b, 0); err != nil {
+		return nil, err
+	}
+	h, err := decodeHeader(b, size)
+	if err != nil {
+		return nil, err
+	}
+	return &Segment{r: r, head: h}, nil
 }
 
 // OpenFile opens the segment in a local file; Close closes the file.
@@ -149,7 +159,7 @@ func (s *Segment) Counts() (packs, frames, chunks int) {
 }
 
 // Lookup finds a chunk. It returns ErrDamaged or a read error if it fails.
-func (s *Segment) Lookup(id chunk.ID) (Location, bool, error) { return s.lookup(id, nil) }
+func (s *Segment) Lookup(id chunk.ID) (Location, bool, error) { return s.LookupWithout(id, nil) }
 
 // Without returns a view of the segment that ignores the packs for which bad returns true.
 func (s *Segment) Without(bad func(Pack) bool) Index { return without{s, bad} }
@@ -159,10 +169,10 @@ type without struct {
 	bad func(Pack) bool
 }
 
-func (w without) Lookup(id chunk.ID) (Location, bool, error) { return w.lookup(id, w.bad) }
+func (w without) Lookup(id chunk.ID) (Location, bool, error) { return w.LookupWithout(id, w.bad) }
 
-// lookup finds a chunk, skipping the packs for which bad returns true. bad may be nil.
-func (s *Segment) lookup(id chunk.ID, bad func(Pack) bool) (loc Location, ok bool, err error) {
+// LookupWithout finds a chunk, skipping the packs for which bad returns true. bad may be nil.
+func (s *Segment) LookupWithout(id chunk.ID, bad func(Pack) bool) (loc Location, ok bool, err error) {
 	r := s.scratch()
 	defer s.scratchPool.Put(r)
 	if loc, ok, err := s.findInLastFrame(r, id); err != nil || ok && (bad == nil || !bad(loc.In())) {
@@ -203,9 +213,12 @@ func (s *Segment) Records(id chunk.ID, fn func(number int, p Pack)) error {
 
 // candidateFrames calls fn with the frame of each lookup entry that has the tag of id, until fn returns false or an error.
 func (s *Segment) candidateFrames(r *scratch, id chunk.ID, fn func(frame uint32) (more bool, err error)) error {
-	b := bucket(id, s.head.bits())
+	at, end, err := s.bucketRange(r, bucket(id, s.head.bits()))
+	if err != nil {
+		return err
+	}
 	tag := tagOf(id)
-	for at, end := s.fanout[b], s.fanout[b+1]; at < end; {
+	for at < end {
 		n := min(end-at, uint32(len(r.page)/lookupSize))
 		entries, err := s.entries(r, at, n)
 		if err != nil {
@@ -222,6 +235,22 @@ func (s *Segment) candidateFrames(r *scratch, id chunk.ID, fn func(frame uint32)
 		at += n
 	}
 	return nil
+}
+
+// bucketRange returns the numbers of a bucket's first lookup entry and of the one after its last.
+func (s *Segment) bucketRange(r *scratch, n int) (first, end uint32, err error) {
+	if s.fanout != nil {
+		return s.fanout[n], s.fanout[n+1], nil
+	}
+	b := r.record[:8]
+	if err := readAt(s.r, b, headerSize+4*int64(n)); err != nil {
+		return 0, 0, err
+	}
+	first, end = binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:])
+	if first > end || end > s.head.chunks {
+		return 0, 0, damaged("bucket %d has the entries %d to %d of %d", n, first, end, s.head.chunks)
+	}
+	return first, end, nil
 }
 
 // entries returns n entries of the lookup table, at most one page. They are valid until r is reused.

@@ -26,19 +26,27 @@ func (s *Set) After(newer *Set) *Set { return NewSet(slices.Concat(newer.newest,
 
 // Lookup finds a chunk in the newest index that has it.
 func (s *Set) Lookup(id chunk.ID) (Location, bool, error) {
-	for _, x := range s.newest {
+	loc, _, ok, err := s.find(id)
+	return loc, ok, err
+}
+
+func (s *Set) find(id chunk.ID) (Location, int, bool, error) {
+	for n, x := range s.newest {
 		if loc, ok, err := x.Lookup(id); ok || err != nil {
-			return loc, ok, err
+			return loc, n, ok, err
 		}
 	}
-	return Location{}, false, nil
+	return Location{}, 0, false, nil
 }
 
 // LookupAll calls found for each id that the set contains, with the id's position in ids and its location. It searches
 // the newest index first. After a hit, it scans that frame and the following ones for the other ids, so adjacent chunks
 // that are requested in storage order cost one lookup in total. Calling Chunks on a result needs no read.
 func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) error {
-	return s.LocateAll(ids, func(i int, loc Location, _ Position) error { return found(i, loc) })
+	if len(s.newest) == 0 {
+		return nil
+	}
+	return Finder(s.find).LocateAll(ids, func(i int, loc Location, _ Position) error { return found(i, loc) })
 }
 
 // Position identifies a chunk record in a list of segments.
@@ -47,29 +55,22 @@ type Position struct {
 	Chunk   int // number of the record in the segment, in the order of Segment.Packs
 }
 
-// LocateAll is like LookupAll, and also gives the position of the record that it found. Position.Chunk has a meaning only
-// for a Segment.
-func (s *Set) LocateAll(ids []chunk.ID, found func(i int, loc Location, at Position) error) error {
-	if len(s.newest) == 0 {
-		return nil
-	}
+// Finder looks up a chunk in a list of segments, and also returns the index of the segment in that list.
+type Finder func(chunk.ID) (loc Location, segment int, ok bool, err error)
+
+// LocateAll is like Set.LookupAll, and also gives the position of the record that it found.
+func (find Finder) LocateAll(ids []chunk.ID, found func(i int, loc Location, at Position) error) error {
 	a := newBatchLookup(ids)
 	for i, id := range ids {
 		if a.done[i] || a.before[i] >= 0 { // the same id was looked up before
 			continue
 		}
-		for n, x := range s.newest {
-			loc, ok, err := x.Lookup(id)
-			if err != nil {
-				return err
-			}
-			if !ok {
-				continue
-			}
-			if err := a.reportFrom(x, n, loc, found); err != nil {
-				return err
-			}
-			break
+		loc, n, ok, err := find(id)
+		if ok && err == nil {
+			err = a.reportFrom(n, loc, found)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -94,14 +95,9 @@ func newBatchLookup(ids []chunk.ID) *batchLookup {
 	return a
 }
 
-// follower is a Segment, or a view of one.
-type follower interface {
-	scanFollowing(loc Location, fn func(loc Location, refs []chunk.Ref) (more bool, err error)) error
-}
-
 // reportFrom calls found for the outstanding ids in the frame of loc. It continues with the following frames until one
 // contains none.
-func (a *batchLookup) reportFrom(x Index, n int, loc Location, found func(int, Location, Position) error) error {
+func (a *batchLookup) reportFrom(n int, loc Location, found func(int, Location, Position) error) error {
 	refs, err := loc.Chunks()
 	if err != nil {
 		return err
@@ -109,7 +105,7 @@ func (a *batchLookup) reportFrom(x Index, n int, loc Location, found func(int, L
 	if _, err = a.reportFrame(n, loc, refs, found); err != nil {
 		return err
 	}
-	s, ok := x.(follower)
+	s, ok := loc.source.(*Segment)
 	if !ok {
 		return nil
 	}

@@ -57,17 +57,8 @@ func (w *Writer) ownLocked(id chunk.ID) (index.Location, bool, error) {
 	if loc, ok, err := w.recent.Lookup(id); ok || err != nil {
 		return loc, ok, err
 	}
-	for _, s := range slices.Backward(w.local) {
-		if loc, ok, err := s.open.Lookup(id); ok || err != nil {
-			return loc, ok, err
-		}
-	}
-	for _, s := range slices.Backward(w.uploaded) {
-		if loc, ok, err := s.open.Lookup(id); ok || err != nil {
-			return loc, ok, err
-		}
-	}
-	return index.Location{}, false, nil
+	loc, _, ok, err := w.listed.Find(id, nil)
+	return loc, ok, err
 }
 
 // ReadChunk reads and verifies one chunk, durable or not. It returns ErrMissing, ErrDamaged or a store error.

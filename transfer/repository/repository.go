@@ -17,6 +17,7 @@ import (
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/localindex"
 	"loggia/transfer/manifest"
 )
 
@@ -52,6 +53,9 @@ type Options struct {
 	// Nodes is a tree cache that several repositories can share. If it is nil, each View and Writer has a small private
 	// one.
 	Nodes *NodeCache
+	// Indexes holds the limits that the local indexes of several repositories share. If it is nil, the repository has its
+	// own, and leaves no disk space free.
+	Indexes *IndexLimits
 	// Encryption supplies the key of the data frames. If it is nil, they are not encrypted.
 	Encryption KeySource
 	// Observer, if not nil, is told of failed reads.
@@ -91,10 +95,13 @@ type Repository struct {
 	local    *local
 }
 
+// local is the state of the cache directory.
 type local struct {
-	mu       sync.Mutex
-	writers  map[string]bool        // directories of open Writers
-	verified map[digest.Digest]bool // segments whose files this process has verified
+	index  *localindex.Index
+	limits *IndexLimits
+
+	mu      sync.Mutex
+	writers map[string]bool // directories of open Writers
 
 	leftovers leftovers
 }
@@ -110,7 +117,13 @@ func New(o Options) (*Repository, error) {
 	if err := os.MkdirAll(o.Cache, 0o700); err != nil {
 		return nil, fmt.Errorf("create index cache: %w", err)
 	}
-	return &Repository{Options: o, local: &local{writers: make(map[string]bool), verified: make(map[digest.Digest]bool)}}, nil
+	limits := o.Indexes
+	if limits == nil {
+		limits = NewIndexLimits(0)
+	}
+	r := &Repository{Options: o, local: &local{limits: limits, writers: make(map[string]bool)}}
+	r.local.index = localindex.New(o.Cache, limits.shared, r.fetchObserved)
+	return r, nil
 }
 
 // Over returns a Repository that sends its requests through s, another wrapper of the same store, such as a
@@ -237,6 +250,7 @@ func extractChunk(plain []byte, id chunk.ID, offset, length uint32) ([]byte, err
 func (r *Repository) writerDir() (string, error) {
 	r.local.mu.Lock()
 	defer r.local.mu.Unlock()
+	_ = os.MkdirAll(r.Cache, 0o700) // it may have been deleted; MkdirTemp reports a failure
 	dir, err := os.MkdirTemp(r.Cache, writerPrefix)
 	if err != nil {
 		return "", fmt.Errorf("create directory of local segments: %w", err)
@@ -253,7 +267,7 @@ func (r *Repository) dropWriterDir(dir string) {
 }
 
 func (r *Repository) segmentPath(id digest.Digest) string {
-	return filepath.Join(r.Cache, id.String())
+	return r.local.index.Path(id)
 }
 
 // Link returns a presigned URL for exactly n bytes of a pack, starting at the frame of loc. Anyone who has the URL can

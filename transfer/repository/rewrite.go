@@ -2,8 +2,7 @@ package repository
 
 import (
 	"context"
-	"errors"
-	"os"
+	"slices"
 
 	"loggia/internal/digest"
 	"loggia/transfer/index"
@@ -16,15 +15,24 @@ func (w *Writer) Packs(ctx context.Context, fn func(index.Pack, *pack.Directory)
 		return err
 	}
 	defer w.indexing.Release(1)
-	w.mu.RLock()
-	own := w.uploaded
-	w.mu.RUnlock()
-	for _, s := range own {
-		if err := s.open.Packs(fn); err != nil {
+	own := w.repo.list(w.uploadedSegments())
+	defer own.Close()
+	for i := range own.Refs() {
+		s, err := own.Segment(i)
+		if err == nil {
+			err = s.Packs(fn)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (w *Writer) uploadedSegments() []SegmentRef {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	return slices.Clone(w.uploaded)
 }
 
 // Rewrite merges the Writer's segments with the live segments of v whose indexes in v.Refs are given in which. It omits
@@ -32,56 +40,37 @@ func (w *Writer) Packs(ctx context.Context, fn func(index.Pack, *pack.Directory)
 // after Segment.
 func (w *Writer) Rewrite(ctx context.Context, v *View, which []int,
 	keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
+	return w.rewrite(ctx, v, which, index.DefaultSegment, keep)
+}
+
+// rewrite is Rewrite for segments of up to limit bytes.
+func (w *Writer) rewrite(ctx context.Context, v *View, which []int, limit int64,
+	keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
 	if err := w.indexing.Acquire(ctx, 1); err != nil {
 		return nil, nil, err
 	}
 	defer w.indexing.Release(1)
-	var all []*index.Segment
-	w.mu.RLock()
-	for _, s := range w.uploaded {
-		all = append(all, s.open)
+	if err := w.Err(); err != nil {
+		return nil, nil, err
 	}
-	w.mu.RUnlock()
+	all := w.uploadedSegments()
 	for _, i := range which {
-		all = append(all, v.segments[i])
+		all = append(all, v.refs[i])
 		remove = append(remove, v.refs[i].ID)
 	}
-	iw := index.NewWriter(w.dir, 0)
-	defer iw.Abort()
-	if err := index.Merge(iw, keep, all...); err != nil {
-		return nil, nil, err
-	}
-	files, err := iw.Finish()
+	merged, err := w.mergeSegments(all, limit, keep)
 	if err != nil {
 		return nil, nil, err
 	}
-	add, err = w.uploadFiles(ctx, files)
-	return add, remove, err
-}
-
-// uploadFiles uploads finished segments and moves their files into the cache.
-func (w *Writer) uploadFiles(ctx context.Context, files []index.File) (refs []SegmentRef, err error) {
-	made, err := openLocal(files)
-	if err != nil {
-		return nil, err
+	add = refsOf(merged)
+	if err := w.uploadSegments(ctx, add); err != nil {
+		merged.Close()
+		return nil, nil, err
 	}
-	defer func() {
-		for _, s := range made {
-			err = errors.Join(err, s.open.Close())
-		}
-	}()
-	for _, s := range made {
-		ref := SegmentRef{Epoch: w.opts.Epoch, ID: s.file.ID, Size: s.file.Size, Chunks: int64(s.file.Chunks)}
-		if err := w.uploadSegment(ctx, ref, s.open); err != nil {
-			return nil, err
-		}
-		// Cache the file so that readers need not download it.
-		if os.Rename(s.file.Path, w.repo.segmentPath(ref.ID)) == nil {
-			w.repo.markVerified(ref.ID)
-		}
-		refs = append(refs, ref)
-	}
-	return refs, nil
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rewritten = append(w.rewritten, merged)
+	return add, remove, nil
 }
 
 // PutCondemned writes a list of objects marked for deletion under the Writer's epoch and returns its digest.

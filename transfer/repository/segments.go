@@ -6,17 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/localindex"
 )
 
 // Name prefixes of temporary entries in the cache directory.
@@ -25,78 +25,56 @@ const (
 	fetchPrefix  = ".fetch-"
 )
 
-const parallelFetches = 4
+// Errors of the local index. Both come with blobstore.ErrUnavailable, and say nothing about the data in the store.
+var (
+	// ErrIndexUnavailable means that a lookup found a segment's local file missing or corrupt, and could not download it.
+	// Opening a new View repeats the download and reports its error.
+	ErrIndexUnavailable = localindex.ErrUnavailable
+	// ErrIndexSpace means that the cache directory's disk has no room for a segment.
+	ErrIndexSpace = localindex.ErrNoSpace
+)
 
-// openSegments opens the local files of refs, in the same order, and downloads the missing ones.
-func (r *Repository) openSegments(ctx context.Context, refs []SegmentRef) ([]*index.Segment, error) {
-	segments := make([]*index.Segment, len(refs))
-	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(parallelFetches)
+// IndexLimits bounds the open files, memory and disk space of the local indexes that share it.
+type IndexLimits struct {
+	shared *localindex.Shared
+	// largeMerge is held while segments above index.DefaultSegment are written. They do not fit into a buffer pool.
+	largeMerge *semaphore.Weighted
+}
+
+// NewIndexLimits returns limits that leave reserve bytes of the cache's file system free, but at most 5% of it.
+func NewIndexLimits(reserve int64) *IndexLimits {
+	return &IndexLimits{shared: localindex.NewShared(reserve), largeMerge: semaphore.NewWeighted(1)}
+}
+
+// IndexErr returns why the local lookup table could not be written, or nil. Lookups are then slower, but correct.
+func (r *Repository) IndexErr() error { return r.local.index.Err() }
+
+// allocate returns ErrIndexSpace unless the cache has room for n more bytes. Call done when they are written.
+func (r *Repository) allocate(n int64) (done func(), err error) {
+	if done, err = r.local.limits.shared.Allocate(r.Cache, n); err != nil {
+		return nil, fmt.Errorf("%w: %w", blobstore.ErrUnavailable, err)
+	}
+	return done, nil
+}
+
+// list returns the segments of refs without reading them.
+func (r *Repository) list(refs []SegmentRef) *localindex.List {
+	converted := make([]localindex.Ref, len(refs))
 	for i, ref := range refs {
-		g.Go(func() (err error) {
-			segments[i], err = r.openSegment(gctx, ref)
-			return err
-		})
+		converted[i] = localindex.Ref(ref)
 	}
-	if err := g.Wait(); err != nil {
-		closeSegments(segments)
-		return nil, err
-	}
-	return segments, nil
+	return r.local.index.List(converted)
 }
 
-func closeSegments(segments []*index.Segment) error {
-	var errs []error
-	for _, s := range segments {
-		if s != nil {
-			errs = append(errs, s.Close())
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// openSegment opens a segment's local file. The file was verified on download, and each process verifies it again to
-// detect disk corruption. A missing or corrupt file is downloaded once.
-func (r *Repository) openSegment(ctx context.Context, ref SegmentRef) (*index.Segment, error) {
-	path := r.segmentPath(ref.ID)
-	if info, err := os.Stat(path); err == nil && (ref.Size == 0 || info.Size() == ref.Size) {
-		if s, err := index.OpenFile(path); err == nil {
-			if r.verifyOnce(s, ref.ID) == nil {
-				return s, nil
-			}
-			s.Close()
-		}
-	}
-	if err := r.fetchSegment(ctx, ref, path); err != nil {
-		return nil, r.observe(r.Keys.Segment(ref.Epoch, ref.ID), 0, err)
-	}
-	s, err := index.OpenFile(path)
-	if errors.Is(err, index.ErrDamaged) {
-		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	return s, err
-}
-
-// verifyOnce verifies a local segment file against its id, once per process. Undetected corruption would spread,
-// because lookup results are copied into other segments.
-func (r *Repository) verifyOnce(s *index.Segment, id digest.Digest) error {
-	r.local.mu.Lock()
-	known := r.local.verified[id]
-	r.local.mu.Unlock()
-	if known {
-		return nil
-	}
-	if err := index.Verify(io.NewSectionReader(s, 0, s.Size()), id); err != nil {
+// fetchObserved implements localindex.Fetch.
+func (r *Repository) fetchObserved(ctx context.Context, ref localindex.Ref) error {
+	_ = os.MkdirAll(r.Cache, 0o700) // it may have been deleted; fetchSegment reports a failure
+	written, err := r.allocate(ref.Size)
+	if err != nil {
 		return err
 	}
-	r.markVerified(id)
-	return nil
-}
-
-func (r *Repository) markVerified(id digest.Digest) {
-	r.local.mu.Lock()
-	defer r.local.mu.Unlock()
-	r.local.verified[id] = true
+	defer written()
+	return r.observe(r.Keys.Segment(ref.Epoch, ref.ID), 0, r.fetchSegment(ctx, SegmentRef(ref), r.segmentPath(ref.ID)))
 }
 
 // fetchSegment downloads a segment to a temporary file, and renames it to path once it is verified and synced.
@@ -130,7 +108,6 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 	if err := os.Rename(tmp.Name(), path); err != nil {
 		return fmt.Errorf("cache index segment: %w", err)
 	}
-	r.markVerified(ref.ID)
 	return nil
 }
 
@@ -150,29 +127,29 @@ func segmentError(key string, err error) error {
 	return fmt.Errorf("fetch index segment %s: %w", key, err)
 }
 
-// Prune removes the local files of segments that are not in keep, and temporary files left by an earlier process. Open
-// Views keep working. It does not access the store.
+// Prune removes the local files of segments that are neither in keep nor in use, and temporary files left by an earlier
+// process. It does not access the store.
 func (r *Repository) Prune(keep []SegmentRef) error {
-	live := make(map[string]bool, len(keep))
 	ids := make(map[digest.Digest]bool, len(keep))
 	for _, ref := range keep {
-		live[ref.ID.String()] = true
 		ids[ref.ID] = true
 	}
-	r.local.mu.Lock()
-	defer r.local.mu.Unlock()
-	maps.DeleteFunc(r.local.verified, func(id digest.Digest, _ bool) bool { return !ids[id] })
-	files, err := os.ReadDir(r.Cache)
-	if err != nil {
+	if err := errors.Join(r.local.index.Prune(ids), r.pruneTemporary()); err != nil {
 		return fmt.Errorf("prune index cache: %w", err)
 	}
-	var errs []error
+	return nil
+}
+
+func (r *Repository) pruneTemporary() error {
+	r.local.mu.Lock()
+	defer r.local.mu.Unlock()
+	files, err := os.ReadDir(r.Cache)
 	for _, f := range files {
 		stale := strings.HasPrefix(f.Name(), writerPrefix) && !r.local.writers[f.Name()] ||
 			strings.HasPrefix(f.Name(), fetchPrefix) && isAbandoned(f)
-		if stale || !live[f.Name()] && !strings.HasPrefix(f.Name(), ".") {
-			errs = append(errs, os.RemoveAll(filepath.Join(r.Cache, f.Name())))
+		if stale {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(r.Cache, f.Name())))
 		}
 	}
-	return errors.Join(errs...)
+	return err
 }

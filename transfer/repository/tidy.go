@@ -30,36 +30,11 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 		return Tidy{Own: own, Add: own}, nil
 	}
 
-	if err := w.indexing.Acquire(ctx, 1); err != nil {
-		return Tidy{}, err
-	}
-	defer w.indexing.Release(1)
-
-	w.mu.Lock()
-	var all []*index.Segment
-	for _, s := range w.uploaded {
-		all = append(all, s.open)
-	}
-	w.mu.Unlock()
-
-	out := Tidy{Own: own}
-	for _, i := range picked {
-		all = append(all, live.segments[i])
-		out.Remove = append(out.Remove, live.refs[i].ID)
-	}
-
-	iw := index.NewWriter(w.dir, 0)
-	defer iw.Abort()
-	if err := index.Merge(iw, nil, all...); err != nil {
-		return Tidy{}, err
-	}
-	files, err := iw.Finish()
+	add, remove, err := w.rewrite(ctx, live, picked, index.DefaultSegment, nil)
 	if err != nil {
 		return Tidy{}, err
 	}
-
-	out.Add, err = w.uploadFiles(ctx, files)
-	return out, err
+	return Tidy{Own: own, Add: add, Remove: remove}, nil
 }
 
 // pickToMerge returns the indexes of the live segments to merge with own. It starts with the smallest, and continues

@@ -24,7 +24,7 @@ import (
 // fault: a policy, a download cap or a disabled key leaves the object intact.
 func (r *Repository) ObjectFault(ctx context.Context, err error) bool {
 	switch {
-	case err == nil || ctx.Err() != nil:
+	case err == nil || ctx.Err() != nil, errors.Is(err, ErrIndexUnavailable), errors.Is(err, ErrIndexSpace):
 		return false
 	case Unreadable(err):
 		return true
@@ -185,7 +185,14 @@ func (v *View) Confirm(ctx context.Context, t Tidy, root, table chunk.ID) (lost 
 	}
 
 	both := *own
-	both.set = v.set.After(own.set)
+	both.refs = slices.Concat(own.refs, v.refs)
+	both.find = func(id chunk.ID) (index.Location, int, bool, error) {
+		if loc, at, ok, err := own.find(id); ok || err != nil {
+			return loc, at, ok, err
+		}
+		loc, at, ok, err := v.find(id)
+		return loc, len(own.refs) + at, ok, err
+	}
 	packs, err := both.PacksOf(ctx, root, table)
 	if err != nil {
 		return slices.DeleteFunc(packs, func(p index.Pack) bool { return isOwn[p] }), err

@@ -2,48 +2,82 @@ package repository
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/localindex"
 	"loggia/transfer/pack"
 )
 
 // View reads the chunks that a fixed list of live segments indexes. It is safe for concurrent use.
 type View struct {
 	*Repository
-	refs     []SegmentRef     // as passed to Open
-	segments []*index.Segment // in the order of refs
-	set      *index.Set
-	fallback *index.Set // searched for chunks that are not in set; set only by Avoiding
+	refs     []SegmentRef // as passed to Open
+	list     *localindex.List
+	find     index.Finder
+	fallback index.Finder // for chunks that find does not have; set only by Avoiding
 	nodes    *NodeCache
 }
 
-// Open opens the segments, which are listed newest first, and downloads those that are not cached. Callers pass only
-// segments that are live in the cluster state. Those list no pack that is marked for deletion, so such packs count as
-// absent. It returns ErrMissing, ErrDamaged or a store error.
+// Open opens the segments, which are listed newest first. It downloads those that are not cached, and verifies those
+// that this process has not. Callers pass only segments that are live in the cluster state. Those list no pack that is
+// marked for deletion, so such packs count as absent. It returns ErrMissing, ErrDamaged or a store error.
 func (r *Repository) Open(ctx context.Context, live []SegmentRef) (*View, error) {
-	segments, err := r.openSegments(ctx, live)
-	if err != nil {
-		return nil, fmt.Errorf("open repository index: %w", err)
+	return r.Prepare(live).open(ctx, true)
+}
+
+// PendingView is a View that is not open yet.
+type PendingView struct{ view *View }
+
+// Prepare is the first half of an Open that costs only what is read: it does not verify a cached segment before a lookup
+// needs it. The caller must call Open or Discard on the result.
+func (r *Repository) Prepare(live []SegmentRef) PendingView {
+	v := &View{Repository: r, refs: slices.Clone(live), list: r.list(live), nodes: r.cache()}
+	v.find = v.finder(nil)
+	return PendingView{v}
+}
+
+// Backlog returns the bytes of segments that Open has yet to download, and to read from the cache. It may be called
+// during Open.
+func (p PendingView) Backlog() (download, read int64) { return p.view.list.Backlog() }
+
+// Open is like Repository.Open. If a cached segment later proves corrupt, the lookup downloads it again or fails with
+// ErrIndexUnavailable.
+func (p PendingView) Open(ctx context.Context) (*View, error) { return p.open(ctx, false) }
+
+// Discard releases a view that is not going to be opened.
+func (p PendingView) Discard() { p.view.list.Close() }
+
+func (p PendingView) open(ctx context.Context, verifyAll bool) (*View, error) {
+	err := p.view.list.Load(ctx, p.view.fetchObserved, verifyAll)
+	if err == nil {
+		return p.view, nil
 	}
-	indexes := make([]index.Index, len(segments))
-	for i, s := range segments {
-		indexes[i] = s
+	p.Discard()
+	if errors.Is(err, index.ErrDamaged) {
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	return &View{Repository: r, refs: slices.Clone(live), segments: segments, set: index.NewSet(indexes...), nodes: r.cache()}, nil
+	return nil, fmt.Errorf("open repository index: %w", err)
+}
+
+// Stale reports whether a lookup has failed with ErrIndexUnavailable since the view was opened. New work should then
+// open another view.
+func (v *View) Stale() bool { return v.list.Stale() }
+
+// finder searches the view's segments, except for the packs for which bad returns true. bad may be nil.
+func (v *View) finder(bad func(index.Pack) bool) index.Finder {
+	list := v.list
+	return func(id chunk.ID) (index.Location, int, bool, error) { return list.Find(id, bad) }
 }
 
 // Without returns a view that ignores bad packs, so it finds a chunk only if another pack has it. The result is valid
 // while v is open and must not be closed.
 func (v *View) Without(bad func(index.Pack) bool) *View {
-	good := make([]index.Index, len(v.segments))
-	for i, s := range v.segments {
-		good[i] = s.Without(bad)
-	}
 	out := *v
-	out.set = index.NewSet(good...)
+	out.find = v.finder(bad)
 	out.fallback = nil
 	return &out
 }
@@ -51,7 +85,7 @@ func (v *View) Without(bad func(index.Pack) bool) *View {
 // Avoiding is like Without, but falls back to bad packs for chunks that no other pack has.
 func (v *View) Avoiding(bad func(index.Pack) bool) *View {
 	out := v.Without(bad)
-	out.fallback = v.set
+	out.fallback = v.find
 	return out
 }
 
@@ -65,8 +99,11 @@ func (v *View) Places(id chunk.ID, fn func(index.Pack)) error {
 	return err
 }
 
-// Close closes the segments. The view and its Locations must not be used during or after the call.
-func (v *View) Close() error { return closeSegments(v.segments) }
+// Close releases the segments. The view and its Locations must not be used during or after the call.
+func (v *View) Close() error {
+	v.list.Close()
+	return nil
+}
 
 // Refs returns the live segments as they were passed to Open.
 func (v *View) Refs() []SegmentRef { return slices.Clone(v.refs) }
@@ -84,7 +121,11 @@ func (v *View) Packs(fn func(segment int, p index.Pack, dir *pack.Directory) err
 
 // SegmentPacks calls fn for every pack of the segment with that index in Refs.
 func (v *View) SegmentPacks(segment int, fn func(p index.Pack, dir *pack.Directory) error) error {
-	if err := v.segments[segment].Packs(fn); err != nil {
+	s, err := v.list.Segment(segment)
+	if err == nil {
+		err = s.Packs(fn)
+	}
+	if err != nil {
 		return fmt.Errorf("index segment %s: %w", v.refs[segment].ID.Short(), err)
 	}
 	return nil
@@ -92,28 +133,29 @@ func (v *View) SegmentPacks(segment int, fn func(p index.Pack, dir *pack.Directo
 
 // SegmentChunks returns the number of chunk records in the segment with that index in Refs.
 func (v *View) SegmentChunks(segment int) (int, error) {
-	_, _, chunks := v.segments[segment].Counts()
+	s, err := v.list.Segment(segment)
+	if err != nil {
+		return 0, err
+	}
+	_, _, chunks := s.Counts()
 	return chunks, nil
 }
 
 // Positions calls fn once for each record of a chunk, with the pack that holds it. It includes the packs that Without
 // and Avoiding exclude.
 func (v *View) Positions(id chunk.ID, fn func(at index.Position, p index.Pack)) error {
-	for i, s := range v.segments {
-		if err := s.Records(id, func(n int, p index.Pack) { fn(index.Position{Segment: i, Chunk: n}, p) }); err != nil {
-			return err
-		}
-	}
-	return nil
+	return v.list.Search(id, func(i int, s *index.Segment) (bool, error) {
+		return true, s.Records(id, func(n int, p index.Pack) { fn(index.Position{Segment: i, Chunk: n}, p) })
+	})
 }
 
 // Lookup returns the location of a chunk in the newest segment that lists it.
 func (v *View) Lookup(id chunk.ID) (index.Location, bool, error) {
-	loc, ok, err := v.set.Lookup(id)
-	if ok || err != nil || v.fallback == nil {
-		return loc, ok, err
+	loc, _, ok, err := v.find(id)
+	if !ok && err == nil && v.fallback != nil {
+		loc, _, ok, err = v.fallback(id)
 	}
-	return v.fallback.Lookup(id)
+	return loc, ok, err
 }
 
 // LookupAll calls found for each id that the view contains, with its position in ids. It is faster than Lookup for
@@ -125,11 +167,14 @@ func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) e
 // LocateAll is like LookupAll, and also gives the position of the record that it found, in the segments of Refs. Of
 // several records of a chunk it finds any one, and prefers the neighbor of a chunk that comes earlier in ids.
 func (v *View) LocateAll(ids []chunk.ID, found func(i int, loc index.Location, at index.Position) error) error {
+	if len(v.refs) == 0 {
+		return nil
+	}
 	if v.fallback == nil {
-		return v.set.LocateAll(ids, found)
+		return v.find.LocateAll(ids, found)
 	}
 	present := make([]bool, len(ids))
-	if err := v.set.LocateAll(ids, func(i int, loc index.Location, at index.Position) error {
+	if err := v.find.LocateAll(ids, func(i int, loc index.Location, at index.Position) error {
 		present[i] = true
 		return found(i, loc, at)
 	}); err != nil {

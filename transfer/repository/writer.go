@@ -20,6 +20,7 @@ import (
 	"loggia/transfer/frame"
 	"loggia/transfer/idmap"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/localindex"
 	"loggia/transfer/pack"
 )
 
@@ -94,8 +95,10 @@ type Writer struct {
 	open            map[*openPack]struct{} // being filled or uploaded
 	pending         idmap.Map[frameRef]    // chunks of open packs
 	recent          *index.Memory          // durable packs that no segment lists
-	local           []localSegment         // segments that are not uploaded yet, oldest first
-	uploaded        []ownSegment           // oldest first
+	local           []SegmentRef           // segments that are not uploaded yet, oldest first
+	uploaded        []SegmentRef           // oldest first
+	listed          *localindex.List       // local and uploaded, newest first; replaced only under indexing
+	rewritten       []*localindex.List     // results of Tidy and Rewrite, which must not be pruned before their commit
 	closed          bool
 
 	stats struct{ frames, plain, stored, clashes, packs, objects, bytes atomic.Int64 }
@@ -104,16 +107,6 @@ type Writer struct {
 type frameRef struct {
 	pack  *openPack
 	frame int
-}
-
-type localSegment struct {
-	file index.File
-	open *index.Segment
-}
-
-type ownSegment struct {
-	ref  SegmentRef
-	open *index.Segment
 }
 
 // Stats counts the frames that a Writer has accepted and the objects that it has written.
@@ -154,6 +147,7 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 		return nil, err
 	}
 
+	w.listed = r.list(nil)
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	w.nodes = newNodeFramer(w)
 	w.work.Go(w.releaseIdle)
@@ -350,15 +344,12 @@ func (w *Writer) Close() error {
 		w.drop(p)
 	}
 	clear(w.filling)
-	var errs []error
-	for _, s := range w.local {
-		errs = append(errs, s.open.Close())
+	for _, list := range w.rewritten {
+		list.Close()
 	}
-	for _, s := range w.uploaded {
-		errs = append(errs, s.open.Close())
-	}
+	w.listed.Close()
 	w.local = nil
 	w.uploaded = nil
 	w.repo.dropWriterDir(w.dir)
-	return errors.Join(errs...)
+	return nil
 }

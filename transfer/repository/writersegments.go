@@ -2,18 +2,18 @@ package repository
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 
-	"loggia/internal/digest"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/localindex"
 )
 
-// mergeAt is the number of small segments above which a Writer merges its own. Every checkpoint adds one, and each adds
-// a read to every lookup.
+// mergeAt is the number of small segments above which a Writer merges its own. Every checkpoint adds one.
 const mergeAt = 8
+
+// recordBytes estimates the bytes of a segment for each chunk.
+const recordBytes = 48
 
 // Segment makes everything added before the call durable and lists it in segments, together with the adopted packs. It
 // returns all current segments of this Writer, oldest first. The segments are built while the last packs upload, and
@@ -46,17 +46,13 @@ func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	refs := make([]SegmentRef, len(w.uploaded))
-	for i, s := range w.uploaded {
-		refs[i] = s.ref
-	}
-	return refs, nil
+	return append([]SegmentRef{}, w.uploaded...), nil
 }
 
 // mergeLocal merges the local segments. If there are more than mergeAt segments together with the small uploaded ones,
 // it includes those and returns them. They become obsolete once the result is uploaded. The caller must hold
 // w.indexing.
-func (w *Writer) mergeLocal() (replaced []ownSegment, err error) {
+func (w *Writer) mergeLocal() (replaced []SegmentRef, err error) {
 	w.mu.Lock()
 	local, small := w.local, w.small()
 	w.mu.Unlock()
@@ -73,10 +69,10 @@ func (w *Writer) mergeLocal() (replaced []ownSegment, err error) {
 }
 
 // small returns the uploaded segments that are worth merging. The caller must hold w.mu.
-func (w *Writer) small() []ownSegment {
-	var small []ownSegment
+func (w *Writer) small() []SegmentRef {
+	var small []SegmentRef
 	for _, s := range w.uploaded {
-		if s.ref.Size < index.DefaultSegment/2 {
+		if s.Size < index.DefaultSegment/2 {
 			small = append(small, s)
 		}
 	}
@@ -84,93 +80,134 @@ func (w *Writer) small() []ownSegment {
 }
 
 // merge replaces the local segments with new ones that also list the packs of small. The caller must hold w.indexing.
-func (w *Writer) merge(local []localSegment, small []ownSegment) error {
-	var all []*index.Segment
-	for _, s := range local {
-		all = append(all, s.open)
-	}
-	for _, s := range small {
-		all = append(all, s.open)
-	}
-
-	iw := index.NewWriter(w.dir, 0)
-	defer iw.Abort()
-	if err := index.Merge(iw, nil, all...); err != nil {
-		return err
-	}
-	files, err := iw.Finish()
+func (w *Writer) merge(local, small []SegmentRef) error {
+	merged, err := w.mergeSegments(slices.Concat(local, small), index.DefaultSegment, nil)
 	if err != nil {
 		return err
 	}
-
-	merged, err := openLocal(files)
-	if err != nil {
-		return err
-	}
+	defer merged.Close()
 
 	w.mu.Lock()
-	w.local = merged // they list every pack that local listed
-	w.mu.Unlock()
-
-	for _, s := range local {
-		s.open.Close()
-		if !slices.ContainsFunc(merged, func(m localSegment) bool { return m.file.ID == s.file.ID }) {
-			os.Remove(s.file.Path)
-		}
-	}
+	defer w.mu.Unlock()
+	w.local = refsOf(merged) // they list every pack that local listed
+	w.relist()
 	return nil
 }
 
+// mergeSegments writes the packs of some cached segments to new local ones of up to limit bytes. If keep is not nil, it
+// selects the packs.
+func (w *Writer) mergeSegments(refs []SegmentRef, limit int64, keep func(index.Pack) bool) (*localindex.List, error) {
+	inputs := w.repo.list(refs)
+	defer inputs.Close()
+	segments := make([]*index.Segment, len(refs))
+	chunks := 0
+	for i, ref := range refs {
+		var err error
+		if segments[i], err = inputs.Segment(i); err != nil {
+			return nil, err
+		}
+		chunks += int(ref.Chunks)
+	}
+	return w.writeSegments(limit, chunks, func(iw *index.Writer) error { return index.Merge(iw, keep, segments...) })
+}
+
+// writeSegments puts the segments that fill writes into the cache. They have up to that many chunks together.
+func (w *Writer) writeSegments(limit int64, chunks int, fill func(*index.Writer) error) (*localindex.List, error) {
+	written, err := w.repo.allocate(int64(chunks) * recordBytes)
+	if err != nil {
+		return nil, err
+	}
+	defer written()
+
+	iw := index.NewWriter(w.dir, limit)
+	defer iw.Abort()
+	iw.Expect(chunks)
+	if err := fill(iw); err != nil {
+		return nil, err
+	}
+	files, err := iw.Finish()
+	if err != nil {
+		return nil, err
+	}
+	return w.repo.local.index.Add(w.opts.Epoch, files)
+}
+
+func refsOf(l *localindex.List) []SegmentRef {
+	var refs []SegmentRef
+	for _, ref := range l.Refs() {
+		refs = append(refs, SegmentRef(ref))
+	}
+	return refs
+}
+
+// relist makes lookups search the current segments. The caller must hold w.indexing and w.mu.
+func (w *Writer) relist() {
+	refs := slices.Concat(w.uploaded, w.local)
+	slices.Reverse(refs)
+	before := w.listed
+	w.listed = w.repo.list(refs)
+	before.Close()
+}
+
 // uploadLocal uploads the local segments and drops the segments that they replace. The caller must hold w.indexing.
-func (w *Writer) uploadLocal(ctx context.Context, replaced []ownSegment) error {
+func (w *Writer) uploadLocal(ctx context.Context, replaced []SegmentRef) error {
 	w.mu.Lock()
 	local := w.local
 	w.mu.Unlock()
-
-	var done []ownSegment
-	for _, s := range local {
-		ref := SegmentRef{Epoch: w.opts.Epoch, ID: s.file.ID, Size: s.file.Size, Chunks: int64(s.file.Chunks)}
-		if err := w.uploadSegment(ctx, ref, s.open); err != nil {
-			return err
-		}
-		// Cache the file so that readers need not download it. It may already be there after an earlier partial
-		// failure.
-		_ = os.Rename(s.file.Path, w.repo.segmentPath(ref.ID))
-		done = append(done, ownSegment{ref: ref, open: s.open})
+	if len(local) == 0 {
+		return nil
 	}
-
-	gone := make(map[digest.Digest]bool)
-	for _, s := range replaced {
-		gone[s.ref.ID] = true
+	if err := w.uploadSegments(ctx, local); err != nil {
+		return err
 	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	kept := make([]ownSegment, 0, len(w.uploaded)+len(done))
-	for _, s := range w.uploaded {
-		if !gone[s.ref.ID] {
-			kept = append(kept, s)
-		}
-	}
-	w.uploaded = append(kept, done...)
-	w.local = w.local[len(local):]
+	kept := slices.DeleteFunc(slices.Clone(w.uploaded), func(s SegmentRef) bool { return slices.Contains(replaced, s) })
+	w.uploaded = append(kept, local...)
+	w.local = nil
+	w.relist()
+	return nil
+}
 
-	for _, s := range replaced {
-		s.open.Close()
+// uploadSegments uploads cached segments. Their files stay in the cache, so that readers need not download them.
+func (w *Writer) uploadSegments(ctx context.Context, refs []SegmentRef) error {
+	list := w.repo.list(refs)
+	defer list.Close()
+	var large []byte // see IndexLimits.largeMerge
+	for i, ref := range refs {
+		s, err := list.Segment(i)
+		if err != nil {
+			return err
+		}
+		if ref.Size <= index.DefaultSegment {
+			err = w.uploadFromPool(ctx, ref, s)
+		} else {
+			large = slices.Grow(large, int(ref.Size))
+			err = w.uploadSegment(ref, s, large[:ref.Size])
+		}
+		if err != nil {
+			return err
+		}
+		w.repo.local.index.Stored(ref.ID)
 	}
 	return nil
 }
 
-func (w *Writer) uploadSegment(ctx context.Context, ref SegmentRef, s *index.Segment) error {
+func (w *Writer) uploadFromPool(ctx context.Context, ref SegmentRef, s *index.Segment) error {
 	buf, err := w.opts.Pool.GetOrReserve(ctx, int(ref.Size), int(ref.Size))
 	if err != nil {
 		return fmt.Errorf("allocate memory for an index segment: %w", err)
 	}
 	defer buf.Release()
-	if _, err := s.ReadAt(buf.Bytes(), 0); err != nil {
+	return w.uploadSegment(ref, s, buf.Bytes())
+}
+
+func (w *Writer) uploadSegment(ref SegmentRef, s *index.Segment, buf []byte) error {
+	if _, err := s.ReadAt(buf, 0); err != nil {
 		return fmt.Errorf("read index segment: %w", err)
 	}
-	if err := w.put(w.repo.Keys.Segment(ref.Epoch, ref.ID), buf.Bytes()); err != nil {
+	if err := w.put(w.repo.Keys.Segment(ref.Epoch, ref.ID), buf); err != nil {
 		return fmt.Errorf("write index segment: %w", err)
 	}
 	return nil
@@ -202,33 +239,29 @@ func (w *Writer) spill(sent []*openPack) error {
 		return nil
 	}
 
-	iw := index.NewWriter(w.dir, 0)
-	defer iw.Abort()
 	chunks := 0
 	moved := make(map[index.Pack]bool, len(all))
 	for _, p := range all {
 		chunks += p.Directory.Chunks()
 		moved[p.Pack] = true
 	}
-	iw.Expect(chunks)
-	for _, p := range all {
-		if err := iw.Add(p.Pack, p.Directory); err != nil {
-			return err
+	spilled, err := w.writeSegments(index.DefaultSegment, chunks, func(iw *index.Writer) error {
+		for _, p := range all {
+			if err := iw.Add(p.Pack, p.Directory); err != nil {
+				return err
+			}
 		}
-	}
-
-	files, err := iw.Finish()
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	local, err := openLocal(files)
-	if err != nil {
-		return err
-	}
+	defer spilled.Close()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.local = append(w.local, local...)
+	w.local = append(w.local, refsOf(spilled)...)
+	w.relist()
 	for _, p := range sent {
 		p.listed = true
 	}
@@ -242,19 +275,4 @@ func (w *Writer) spill(sent []*openPack) error {
 		}
 	}
 	return nil
-}
-
-func openLocal(files []index.File) ([]localSegment, error) {
-	var out []localSegment
-	for _, f := range files {
-		s, err := index.OpenFile(f.Path)
-		if err != nil {
-			for _, l := range out {
-				err = errors.Join(err, l.open.Close())
-			}
-			return nil, err
-		}
-		out = append(out, localSegment{f, s})
-	}
-	return out, nil
 }

@@ -10,20 +10,28 @@ import (
 	"loggia/transfer/repository"
 )
 
-// maxUnused limits the views that stay open without a lease. Each keeps up to 768 KiB per segment in memory, and can be
-// reopened from local files in milliseconds.
+// maxUnused limits the views that stay open without a lease. Each keeps its repository's lookup table and small segments
+// in memory, and can be reopened from local files in milliseconds.
 const maxUnused = 16
 
 // shared is a reference-counted view. Without users, it is closed when a newer view replaces it or when it drops out of
 // the maxUnused most recently used.
 type shared struct {
-	view  *repository.View
-	repo  *repo
-	ids   string // of its segments, in order
-	users int
+	view     *repository.View
+	repo     *repo
+	segments []gallery.Segment
+	users    int
 }
 
 func (s *shared) close() { _ = s.view.Close() } // the files are read-only
+
+// serves reports whether the view may be leased for these segments.
+func (s *shared) serves(segments []gallery.Segment) bool {
+	if len(segments) != len(s.segments) || s.view.Stale() {
+		return false
+	}
+	return len(segments) == 0 || &segments[0] == &s.segments[0] || slices.Equal(segments, s.segments) // rows are immutable
+}
 
 // Lease is a view of a repository's index that stays open until Release.
 type Lease struct {
@@ -57,8 +65,7 @@ func (c *RepositoryCache) Open(ctx context.Context, row *gallery.Repository) (*L
 	if err != nil {
 		return nil, err
 	}
-	ids := names(row.Segments)
-	if l := c.borrow(r, ids); l != nil {
+	if l := c.borrow(r, row.Segments); l != nil {
 		return l.excludeDamage(row), nil
 	}
 	select {
@@ -67,20 +74,20 @@ func (c *RepositoryCache) Open(ctx context.Context, row *gallery.Repository) (*L
 	case <-ctx.Done():
 		return nil, fmt.Errorf("wait for the index of repository %s slot %d: %w", row.Key.Store, row.Key.Slot, ctx.Err())
 	}
-	if l := c.borrow(r, ids); l != nil {
+	if l := c.borrow(r, row.Segments); l != nil {
 		return l.excludeDamage(row), nil
 	}
-	v, err := r.Open(ctx, Refs(row.Segments))
+	v, err := r.Prepare(Refs(row.Segments)).Open(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("repository %s slot %d: %w", row.Key.Store, row.Key.Slot, err)
 	}
-	return c.lend(r, &shared{view: v, ids: ids, repo: r}).excludeDamage(row), nil
+	return c.lend(r, &shared{view: v, segments: row.Segments, repo: r}).excludeDamage(row), nil
 }
 
 // lend replaces a repository's view with a new one and leases it.
 func (c *RepositoryCache) lend(r *repo, s *shared) *Lease {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	if r.view != nil && r.view.users == 0 {
 		c.drop(r)
 	}
@@ -89,10 +96,10 @@ func (c *RepositoryCache) lend(r *repo, s *shared) *Lease {
 	return &Lease{s.view, s.view, c, s}
 }
 
-func (c *RepositoryCache) borrow(r *repo, ids string) *Lease {
+func (c *RepositoryCache) borrow(r *repo, segments []gallery.Segment) *Lease {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r.view == nil || r.view.ids != ids {
+	if r.view == nil || !r.view.serves(segments) {
 		return nil
 	}
 	if r.view.users == 0 {
@@ -107,13 +114,13 @@ func (l *Lease) Release() {
 	c := l.c
 	s := l.s
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	s.users--
 	if s.users > 0 {
 		return
 	}
 	if s.repo.view != s {
-		s.close()
+		c.retired = append(c.retired, s)
 		return
 	}
 	c.unused = append(c.unused, s.repo)
@@ -122,11 +129,22 @@ func (l *Lease) Release() {
 	}
 }
 
-// drop closes a repository's view, which must have no users. c.mu is held.
+// drop retires a repository's view, which must have no users. c.mu is held, and must be released with unlock.
 func (c *RepositoryCache) drop(r *repo) {
 	c.unused = without(c.unused, r)
-	r.view.close()
+	c.retired = append(c.retired, r.view)
 	r.view = nil
+}
+
+// unlock releases c.mu, and then closes the retired views. Closing the last view of a repository waits for the goroutine
+// that writes its lookup table.
+func (c *RepositoryCache) unlock() {
+	retired := c.retired
+	c.retired = nil
+	c.mu.Unlock()
+	for _, s := range retired {
+		s.close()
+	}
 }
 
 func without(list []*repo, r *repo) []*repo {

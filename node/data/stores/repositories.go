@@ -18,6 +18,9 @@ import (
 	"loggia/transfer/repository"
 )
 
+// reservedSpace stays free on the file system of the cache, which usually also holds the Raft log.
+const reservedSpace = 256 << 20
+
 // Keyring supplies the keys of encrypted domains. *keyring.Keyring implements it.
 type Keyring interface {
 	DataKey(context.Context, gallery.Domain) (*frame.Key, error)
@@ -35,12 +38,14 @@ type CacheOptions struct {
 type RepositoryCache struct {
 	o CacheOptions
 
-	nodes *repository.NodeCache
+	nodes   *repository.NodeCache
+	indexes *repository.IndexLimits
 
-	mu     sync.Mutex
-	stores map[gallery.StoreID]blobstore.Store
-	repos  map[gallery.RepositoryKey]*repo
-	unused []*repo // repositories whose view is not leased, least recently used first
+	mu      sync.Mutex
+	stores  map[gallery.StoreID]blobstore.Store
+	repos   map[gallery.RepositoryKey]*repo
+	retired []*shared // views to close once mu is released
+	unused  []*repo   // repositories whose view is not leased, least recently used first
 }
 
 // repo is an open repository with the most recently requested view of its index.
@@ -53,10 +58,11 @@ type repo struct {
 
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
 	return &RepositoryCache{
-		o:      o,
-		nodes:  repository.NewNodeCache(repository.DefaultNodes),
-		stores: map[gallery.StoreID]blobstore.Store{},
-		repos:  map[gallery.RepositoryKey]*repo{},
+		o:       o,
+		nodes:   repository.NewNodeCache(repository.DefaultNodes),
+		indexes: repository.NewIndexLimits(reservedSpace),
+		stores:  map[gallery.StoreID]blobstore.Store{},
+		repos:   map[gallery.RepositoryKey]*repo{},
 	}
 }
 
@@ -70,7 +76,7 @@ func (c *RepositoryCache) Add(id gallery.StoreID, s blobstore.Store) {
 // Remove forgets a store. Views that are in use stay open until they are released.
 func (c *RepositoryCache) Remove(id gallery.StoreID) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	delete(c.stores, id)
 	for k, r := range c.repos {
 		if k.Store == id {
@@ -82,12 +88,14 @@ func (c *RepositoryCache) Remove(id gallery.StoreID) {
 // Evict forgets a repository that no longer exists, and deletes its cached segments.
 func (c *RepositoryCache) Evict(k gallery.RepositoryKey) error {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	r, ok := c.repos[k]
+	if ok {
+		c.forget(r)
+	}
+	c.unlock()
 	if !ok {
 		return nil
 	}
-	c.forget(r)
 	err := os.RemoveAll(r.Cache)
 	_ = os.Remove(filepath.Dir(r.Cache)) // fails while the domain has another slot
 	return err
@@ -152,6 +160,7 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 		Pool:       c.o.Pool,
 		Decoder:    c.o.Decoder,
 		Nodes:      c.nodes,
+		Indexes:    c.indexes,
 		Encryption: c.keySource(k.Domain),
 		Observer:   readObserver{c, k},
 		Cache:      filepath.Join(c.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot)),
@@ -210,14 +219,6 @@ func (c *RepositoryCache) Close() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func names(segments []gallery.Segment) string {
-	var b strings.Builder
-	for _, s := range segments {
-		b.WriteString(s.ID.String())
-	}
-	return b.String()
 }
 
 // Refs converts segments of the cluster state to those of package repository.

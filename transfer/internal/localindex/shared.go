@@ -1,0 +1,90 @@
+package localindex
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+
+	"loggia/internal/hostfs"
+)
+
+// maxOpenFiles limits the segment files that the indexes of a process keep open.
+const maxOpenFiles = 128
+
+// ErrNoSpace means that a file would take space that is reserved for others.
+var ErrNoSpace = errors.New("the disk of the index cache is nearly full")
+
+// Shared holds the limits that the indexes of a process share. It is safe for concurrent use.
+type Shared struct {
+	reserve  int64
+	spaceOf  func(dir string) (hostfs.Space, error)
+	building chan struct{} // held while a run is sorted in memory
+
+	mu       sync.Mutex
+	maxOpen  int
+	open     []*segment // those that have an open file, in the order in which they are considered for closing
+	promised int64      // bytes of the files that are being written
+}
+
+// NewShared returns limits under which the indexes leave reserve bytes of their file system free, but at most 5% of it.
+func NewShared(reserve int64) *Shared {
+	return &Shared{reserve: reserve, spaceOf: hostfs.SpaceOf, building: make(chan struct{}, 1), maxOpen: maxOpenFiles}
+}
+
+// Allocate returns ErrNoSpace unless dir has room for n more bytes. Call done when they are written.
+func (h *Shared) Allocate(dir string, n int64) (done func(), err error) {
+	if h.reserve == 0 {
+		return func() {}, nil
+	}
+	space, unknown := h.spaceOf(dir)
+	reserve := min(h.reserve, space.Total/20)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if unknown == nil && space.Free-h.promised-n < reserve {
+		return nil, fmt.Errorf("%w: it needs %d MiB more, and leaves %d of the %d MiB that are free to other files",
+			ErrNoSpace, (h.promised+n)>>20+1, reserve>>20, space.Free>>20)
+	}
+	h.promised += n
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.promised -= n
+	}, nil
+}
+
+// setFile replaces the open file of a segment with f, which may be nil. At the limit, it closes a file that has not been
+// read lately. A read of a closed file fails with os.ErrClosed, and segment.ReadAt then opens it again.
+func (h *Shared) setFile(s *segment, f *os.File) {
+	for _, old := range h.swapFile(s, f) {
+		_ = old.Close() // it was only read
+	}
+}
+
+func (h *Shared) swapFile(s *segment, f *os.File) (unused []*os.File) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if old := s.file.Swap(nil); old != nil {
+		unused = append(unused, old)
+		h.open = slices.DeleteFunc(h.open, func(o *segment) bool { return o == s })
+	}
+	if f == nil {
+		return unused
+	}
+	if s.users.Load() == 0 {
+		return append(unused, f)
+	}
+	for spared := 0; len(h.open) >= h.maxOpen; spared++ {
+		oldest := h.open[0]
+		h.open = h.open[1:]
+		if oldest.read.Swap(false) && spared < h.maxOpen {
+			h.open = append(h.open, oldest)
+		} else {
+			unused = append(unused, oldest.file.Swap(nil))
+		}
+	}
+	s.file.Store(f)
+	h.open = append(h.open, s)
+	return unused
+}
