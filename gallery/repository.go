@@ -64,6 +64,18 @@ type Repository struct {
 	// it, writers do not deduplicate against the segments, and garbage collection does not run.
 	Unsure bool    `cbor:"11,keyasint,omitempty" since:"9"`
 	Repair *Repair `cbor:"12,keyasint,omitempty" since:"10"`
+
+	// Work is what the holder of Claim has last reported. A short job reports nothing.
+	Work *RepositoryWork `cbor:"13,keyasint,omitempty" since:"18"`
+	// FencedUntil is when a collection stops keeping writers from completing. Its Condemn, or the end of Claim, clears it.
+	FencedUntil time.Time `cbor:"14,keyasint,omitzero" since:"18"`
+}
+
+// RepositoryWork is the progress of a garbage collection or a scrub. The unit of the counts depends on the phase.
+type RepositoryWork struct {
+	Phase string `cbor:"1,keyasint"`
+	Done  int64  `cbor:"2,keyasint,omitempty"`
+	Total int64  `cbor:"3,keyasint,omitempty"` // 0 if it is unknown
 }
 
 // Due reports whether an operator has requested a garbage collection run that has not happened yet.
@@ -159,6 +171,8 @@ type Collection struct {
 
 	// Unerased says what a purge had to leave in the store. It is empty if there is nothing.
 	Unerased string `cbor:"16,keyasint,omitempty" since:"14"`
+	// More means that the run has reached one of its limits, so the next one will find more garbage.
+	More bool `cbor:"17,keyasint,omitempty" since:"18"`
 }
 
 // Held reports whether the run needs an operator. No further run starts until one is requested.

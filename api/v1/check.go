@@ -27,6 +27,9 @@ type CheckProgress struct {
 	PacksTotal int64 `json:"packsTotal"`
 	Bytes      int64 `json:"bytes"`
 	BytesTotal int64 `json:"bytesTotal"`
+
+	Phase      string `json:"phase,omitempty"` // see WorkProgress
+	DisksTotal int64  `json:"disksTotal,omitempty"`
 }
 
 // CheckFinding is one problem that a scrub has found.
@@ -62,6 +65,8 @@ type RegionCheck struct {
 	Message   string    `json:"message,omitempty"` // why something was not checked, or not repaired
 	Failed    int       `json:"failed,omitempty"`  // repositories whose latest pass failed
 	Running   []string  `json:"running,omitempty"` // nodes and stores with a running scrub
+
+	Progress []WorkProgress `json:"progress,omitempty"` // of the scheduled passes that have taken more than a few seconds
 }
 
 // Bad counts the findings that need a repair or an operator.

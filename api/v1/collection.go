@@ -35,6 +35,19 @@ type Collection struct {
 	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id of the set that owns the domain, if any
 	// SetDeleted means that the domain's encryption set was deleted. The repository is removed once a run finds it empty.
 	SetDeleted bool `json:"encryptionSetDeleted,omitempty"`
+
+	More     bool         `json:"more,omitempty"`    // the last run reached a limit, and has left garbage to the next
+	Progress WorkProgress `json:"progress,omitzero"` // of a run that has taken more than a few seconds
+}
+
+// WorkProgress is the progress of a garbage collection or a scrub. It is updated every 30 s.
+type WorkProgress struct {
+	Store string `json:"store"` // name
+	// Phase is Marking, Assigning, Compacting, Listing, Verifying, Indexing or Deleting for a garbage collection, and
+	// Indexing, Walking, Listing, Reading or Repairing for a scrub. A phase can recur.
+	Phase string `json:"phase"`
+	Done  int64  `json:"done"`
+	Total int64  `json:"total,omitempty"` // absent if it is unknown
 }
 
 // Collections is the state of garbage collection.
@@ -76,4 +89,6 @@ type RegionCollection struct {
 	Stopped []string `json:"stopped,omitempty"`
 	// Kept names the versions and snapshots whose removed replicas stay until a remaining replica has been read back.
 	Kept []string `json:"kept,omitempty"`
+
+	Progress []WorkProgress `json:"progress,omitempty"` // of the runs that have taken more than a few seconds
 }

@@ -18,6 +18,8 @@ const (
 	KindRepositorySweep   Kind = 115
 	KindRepositoryAsk     Kind = 116
 	KindRepositoryChecked Kind = 117
+	KindRepositoryWorking Kind = 118
+	KindRepositoryFence   Kind = 119
 	KindRepositoryDoubt   Kind = 422
 	KindRepositoryFound   Kind = 732
 	KindRepositoryRemove  Kind = 751
@@ -35,6 +37,8 @@ var repositoryDefs = []Def{
 	declare[RepositoryDoubt, noValue]("repository.doubt", feature.ExpiryHold, byAnyNode),
 	declare[RepositoryFound, noValue]("repository.found", feature.FoundCopies, byAnyNode),
 	declare[RepositoryRemove, noValue]("repository.remove", feature.RepositoryRemoval, byAnyNode),
+	declare[RepositoryWorking, noValue]("repository.working", feature.RepositoryProgress, byAnyNode),
+	declare[RepositoryFence, noValue]("repository.fence", feature.RepositoryProgress, byAnyNode),
 }
 
 // RepositoryCompact replaces live index segments with merged or rebuilt ones. It fails with ErrStaleRepository if the
@@ -286,4 +290,43 @@ func (*RepositoryRemove) Kind() Kind { return KindRepositoryRemove }
 
 func (c *RepositoryRemove) Check() error {
 	return first(checkRepository(c.Repository), positive("claim", c.Claim))
+}
+
+// RepositoryWorking reports the progress of the holder of a repository's lease. Error: ErrStaleClaim.
+type RepositoryWorking struct {
+	Repository gallery.RepositoryKey  `cbor:"1,keyasint"`
+	Claim      uint64                 `cbor:"2,keyasint"`
+	Work       gallery.RepositoryWork `cbor:"3,keyasint"`
+}
+
+const maxPhase = 32 // bytes
+
+func (*RepositoryWorking) Kind() Kind { return KindRepositoryWorking }
+
+func (c *RepositoryWorking) Check() error {
+	if c.Work.Phase == "" || len(c.Work.Phase) > maxPhase {
+		return invalid("work.phase", "1 to %d bytes", maxPhase)
+	}
+	if c.Work.Done < 0 || c.Work.Total < 0 {
+		return invalid("work", "no negative counts")
+	}
+	return first(checkRepository(c.Repository), positive("claim", c.Claim))
+}
+
+// RepositoryFence makes completions in a repository fail with ErrStaleRepository, so that a collection that writers keep
+// overtaking can commit its list. The fence ends with that RepositoryCondemn, with the lease, or after For. Error:
+// ErrStaleClaim.
+type RepositoryFence struct {
+	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
+	Claim      uint64                `cbor:"2,keyasint"`
+	For        time.Duration         `cbor:"3,keyasint"` // at most MaxFence
+}
+
+// MaxFence limits RepositoryFence.For.
+const MaxFence = time.Minute
+
+func (*RepositoryFence) Kind() Kind { return KindRepositoryFence }
+
+func (c *RepositoryFence) Check() error {
+	return first(checkRepository(c.Repository), positive("claim", c.Claim), checkLease("for", c.For, MaxFence))
 }

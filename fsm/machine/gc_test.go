@@ -218,3 +218,49 @@ func TestUpgradeReindexesRecoveredCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestFenceRejectsCompletionsUntilItEnds(t *testing.T) {
+	for name, end := range map[string]func(r *harness, claim uint64){
+		"its time": func(r *harness, _ uint64) { r.now = r.now.Add(time.Second) },
+		"a release": func(r *harness, claim uint64) {
+			r.do(&command.RepositoryRelease{Repository: home(2), Claim: claim})
+		},
+		"a new lease": func(r *harness, _ uint64) { r.claimRepository(home(2), 2) },
+		"the list": func(r *harness, claim uint64) {
+			r.do(&command.RepositoryCondemn{Repository: home(2), List: root(9), Claim: claim, Marked: r.index})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newHarness(t)
+			r.bootstrap("a", "b")
+			d := r.publish(1, 1)
+			r.do(&command.VersionPut{Version: version(0, d, "a", "a", "b")})
+			k := home(2)
+			writer := r.claim(key(d, "b", 1), 2).Replica.Claim
+			claim := r.claimRepository(k, 2)
+			r.refuse(gallery.ErrStaleClaim, &command.RepositoryFence{Repository: k, Claim: claim - 1, For: time.Second})
+			r.do(&command.RepositoryFence{Repository: k, Claim: claim, For: time.Second})
+			complete := &command.ReplicaComplete{Replica: key(d, "b", 1), Epoch: writer.Epoch, Root: root(1), Table: root(1)}
+			r.refuse(gallery.ErrStaleRepository, complete)
+			end(r, claim)
+			complete.RepositoryEpoch = r.repository(k).Epoch
+			r.do(complete)
+		})
+	}
+}
+
+func TestProgressEndsWithTheLease(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
+	k := home(1)
+	working := &command.RepositoryWorking{Repository: k, Claim: r.claimRepository(k, 1), Work: gallery.RepositoryWork{Phase: "Marking", Total: 2}}
+	r.do(working)
+	if got := r.repository(k).Work; got == nil || *got != working.Work {
+		t.Errorf("the progress is %+v", got)
+	}
+	r.do(&command.RepositoryRelease{Repository: k, Claim: working.Claim})
+	r.refuse(gallery.ErrStaleClaim, working)
+	if got := r.repository(k).Work; got != nil {
+		t.Errorf("the progress is still %+v", got)
+	}
+}

@@ -149,3 +149,8 @@ const (
 	Spreading      = 17 // replicas move between stores without a drain, and new versions follow their image's store
 	SpacePlacement = 17 // stores report their reserve, and a replica that does not fit goes to a store that has room
 )
+
+// Cluster version 18.
+const (
+	RepositoryProgress = 18 // collections and scrubs report their progress, and a collection can fence completions
+)

@@ -42,6 +42,9 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 
 	if r.Claim != nil && !r.Checking {
 		out.Collecting = string(r.Claim.Node)
+		if r.Work != nil {
+			out.Progress = workProgress(s, r.Work)
+		}
 	}
 	if r.Asked != nil {
 		out.Asked = r.Asked.Index
@@ -54,6 +57,7 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 
 	if l := r.Last; l != nil {
 		out.Unerased = l.Unerased
+		out.More = l.More
 		out.State = string(l.State)
 		out.Reason = string(l.Reason)
 		out.Message = l.Message
@@ -123,6 +127,10 @@ func worker(s *gallery.Store, r *gallery.Repository) string {
 	return string(r.Claim.Node) + " in " + s.Name
 }
 
+func workProgress(s *gallery.Store, w *gallery.RepositoryWork) v1.WorkProgress {
+	return v1.WorkProgress{Store: s.Name, Phase: w.Phase, Done: w.Done, Total: w.Total}
+}
+
 // regionCollection summarizes the latest garbage collection runs, or returns nil if there are none.
 func regionCollection(v *state.View, name gallery.RegionName) *v1.RegionCollection {
 	out := v1.RegionCollection{Kept: keptNames(v, name)}
@@ -131,6 +139,9 @@ func regionCollection(v *state.View, name gallery.RegionName) *v1.RegionCollecti
 		if r.Claim != nil && !r.Checking {
 			told = true
 			out.Running = append(out.Running, worker(s, r))
+			if r.Work != nil {
+				out.Progress = append(out.Progress, workProgress(s, r.Work))
+			}
 		}
 		l := r.Last
 		if l == nil {
@@ -164,6 +175,9 @@ func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 		if r.Claim != nil && r.Checking {
 			told = true
 			out.Running = append(out.Running, worker(s, r))
+			if r.Work != nil {
+				out.Progress = append(out.Progress, workProgress(s, r.Work))
+			}
 		}
 		c := r.Checked
 		if c == nil {

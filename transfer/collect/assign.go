@@ -12,6 +12,7 @@ import (
 	"loggia/transfer/chunk"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/idfilter"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 )
@@ -56,7 +57,7 @@ type dead struct {
 type assignment struct {
 	packs       *idset.Set // every pack that a segment lists, by packKey
 	dead        map[repository.Object]*dead
-	deadIDs     idFilter                          // the chunks of the dead packs
+	deadIDs     idfilter.Filter                   // the chunks of the dead packs
 	rewrite     map[repository.SegmentRef]*source // the live segments that list dead packs
 	listsDead   map[int]bool                      // the same for the marked view, by index in its Refs
 	candidates  []candidate

@@ -6,6 +6,7 @@ import (
 
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/idfilter"
 	"loggia/transfer/internal/positions"
 )
 
@@ -42,7 +43,8 @@ func (r *Run) settle(ctx context.Context, sample bool) error {
 
 		samples, duplicates := min(len(marked), samplesPerPack), 0
 		for i := range samples {
-			m := marked[i*len(marked)/samples]
+			jitter := int(l.ID[i]) * len(marked) / 256 // equal steps could always meet the same place in a frame
+			m := marked[(i*len(marked)+jitter)/samples]
 			best, err := r.preferred(m.id, m.at)
 			if err != nil {
 				return err
@@ -96,21 +98,21 @@ func (a *assigner) findCopies(ctx context.Context) (err error) {
 
 // overlap calls found for each of the packs that has a chunk with a record in marked, and possibly for other such dead
 // packs. It passes the marked chunks through a filter of the packs' chunks, which it returns, and looks up only the matches.
-func (a *assigner) overlap(ctx context.Context, marked *positions.Set, packs []*dead, found func(*dead)) (idFilter, error) {
+func (a *assigner) overlap(ctx context.Context, marked *positions.Set, packs []*dead, found func(*dead)) (idfilter.Filter, error) {
 	chosen := make(map[*dead]bool, len(packs))
 	chunks := 0
 	for _, d := range packs {
 		chosen[d] = true
 		chunks += d.chunks
 	}
-	filter := newIDFilter(chunks)
+	filter := idfilter.New(chunks)
 	if len(packs) == 0 {
 		return filter, nil
 	}
 	err := a.run.scan(ctx, Assigning, func(segment int) bool { return a.listsDead[segment] }, func(l listedPack) error {
 		if chosen[a.dead[object(l.Pack)]] {
 			for _, id := range l.records() {
-				filter.add(id)
+				filter.Add(id)
 			}
 		}
 		return nil
@@ -121,7 +123,7 @@ func (a *assigner) overlap(ctx context.Context, marked *positions.Set, packs []*
 
 	return filter, a.run.scan(ctx, Assigning, marked.Touches, func(l listedPack) error {
 		for at, id := range l.records() {
-			if !marked.Has(at) || !filter.mayHave(id) {
+			if !marked.Has(at) || !filter.MayHave(id) {
 				continue
 			}
 			if err := a.eachDead(a.run.marks, id, found); err != nil {

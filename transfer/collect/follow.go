@@ -29,7 +29,9 @@ func (r *Run) follow(ctx context.Context, view *repository.View, s State) error 
 	// A copy that was read earlier may be in the pack that is now known to be damaged.
 	if slices.ContainsFunc(s.Damaged, func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }) {
 		for _, d := range r.assigned.dead {
-			d.kept = d.kept || d.shared
+			if d.shared {
+				r.revive(d)
+			}
 		}
 	}
 
@@ -39,6 +41,12 @@ func (r *Run) follow(ctx context.Context, view *repository.View, s State) error 
 		return err
 	}
 	return r.followSegments(before.Segments)
+}
+
+// revive keeps a dead pack because of a later state.
+func (r *Run) revive(d *dead) {
+	r.report.More = r.report.More || r.Purge && !d.kept
+	d.kept = true
 }
 
 // closeLaterView closes r.view unless the marks refer to it.
@@ -64,7 +72,7 @@ func (r *Run) keepForLater(ctx context.Context, ids []chunk.ID, as role) error {
 	a := r.assigned
 	needs := map[*dead][]chunk.Ref{}
 	for _, id := range ids {
-		if !a.deadIDs.mayHave(id) {
+		if !a.deadIDs.MayHave(id) {
 			continue
 		}
 		if err := a.eachDead(r.marks, id, func(d *dead) { needs[d] = append(needs[d], chunk.Ref{ID: id}) }); err != nil {
@@ -83,7 +91,9 @@ func (r *Run) keepForLater(ctx context.Context, ids []chunk.ID, as role) error {
 			if err != nil {
 				return err
 			}
-			d.kept = !ok
+			if !ok {
+				r.revive(d)
+			}
 		}
 		r.lent = r.lent || d.kept && as.foreign()
 	}

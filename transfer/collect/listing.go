@@ -17,7 +17,8 @@ type listing struct {
 	*Run
 	segments    map[repository.Object]bool // the live segments
 	seen        int                        // live packs listed so far
-	newestEpoch uint64                     // highest epoch of any listed key
+	objects     listingSum
+	newestEpoch uint64 // highest epoch of any listed key
 }
 
 // orphan is a listed object that nothing references.
@@ -52,6 +53,7 @@ func (r *Run) list(ctx context.Context) error {
 	for _, s := range r.last.Segments {
 		l.segments[repository.Object{Kind: 'i', Epoch: s.Epoch, ID: s.ID}] = true
 	}
+	r.progress(Listing, 0, 0)
 	if err := r.Repository.Store.List(ctx, r.Repository.Keys.Prefix(), "", l.object); err != nil {
 		return stop(ErrListing, "%w", err)
 	}
@@ -61,6 +63,9 @@ func (r *Run) list(ctx context.Context) error {
 	}
 	if l.newestEpoch > reached {
 		return stop(ErrForeign, "the store has keys of epoch %d, but the Raft log is only at %d", l.newestEpoch, reached)
+	}
+	if l.newestEpoch <= r.first.Index { // later objects are protected only in this run
+		r.objects = &l.objects
 	}
 	missing := r.assigned.livePacks - l.seen
 	if missing > fewMissing+len(r.last.Damaged) && float64(l.seen) < listedShare*float64(r.assigned.livePacks) {
@@ -76,6 +81,7 @@ func (l *listing) object(i blobstore.Info) error {
 	l.progress(Listing, int(l.report.Objects), l.assigned.livePacks+len(l.assigned.dead))
 	l.report.Objects++
 	l.report.Bytes += i.Size
+	l.objects.add(i)
 	o, err := l.Repository.Keys.Parse(i.Key)
 	if err != nil {
 		l.report.Foreign++

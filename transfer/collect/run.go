@@ -95,8 +95,9 @@ type Run struct {
 	duplicatesChecked bool
 	written           written
 
-	orphans []orphan // listed objects that nothing references
-	alien   []orphan // those of them that another writer has stored
+	objects *listingSum // nil if the store has objects that are newer than first
+	orphans []orphan    // listed objects that nothing references
+	alien   []orphan    // those of them that another writer has stored
 }
 
 // New returns a Run, which the caller must close.

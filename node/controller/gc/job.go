@@ -26,8 +26,12 @@ import (
 	"loggia/transfer/repository"
 )
 
-// maxCondemnAttempts limits the retries when replicas keep completing between the mark and the commit.
-const maxCondemnAttempts = 8
+// Replicas that complete between a mark and the commit cause another attempt. Each may add a segment to the command.
+const (
+	maxCondemnAttempts = 24
+	unfencedAttempts   = 3 // the later ones keep writers from completing
+	fenceTime          = 20 * time.Second
+)
 
 // job is one step for one repository: a sweep if a deletion list is pending, and otherwise a collection run.
 type job struct {
@@ -40,6 +44,8 @@ type job struct {
 	// kept is the report of a sweep that left objects in the store. It is committed when the lease is released, because
 	// on older cluster versions the command that ends the sweep cannot carry it.
 	kept *gallery.Collection
+
+	progress *schedule.Progress
 }
 
 func (j *job) run(ctx context.Context) error {
@@ -58,6 +64,8 @@ func (j *job) run(ctx context.Context) error {
 	}
 	j.epoch = got.Claim.Epoch
 	j.request = got.Asked
+
+	j.progress = j.o.Claims.ShowProgress(ctx, j.key, j.epoch)
 
 	if got.Condemned != nil {
 		err = j.sweep(ctx, got.Condemned)
@@ -80,8 +88,11 @@ func (j *job) run(ctx context.Context) error {
 
 // release releases the lease, even during shutdown.
 func (j *job) release(report *gallery.Collection) error {
+	j.progress.Stop()
 	return j.o.Claims.Release(j.key, j.epoch, report)
 }
+
+func (j *job) showProgress(p collect.Progress) { j.progress.Set(string(p.Phase), p.Done, p.Total) }
 
 // collect performs a garbage collection run, up to committing its deletion list. It returns the report to commit when
 // the lease is released. The report is nil if it was already committed with the list, or if the run was interrupted.
@@ -171,7 +182,10 @@ func transient(err error) bool {
 func (j *job) fill(to *gallery.Collection, r collect.Report) {
 	if len(r.Spared) > 0 && j.purging() && raftclient.ClusterVersion(j.o.State) >= feature.KeptCopies {
 		to.Unerased = sparedText(r.Spared)
+	} else if r.More && j.purging() && raftclient.ClusterVersion(j.o.State) >= feature.KeptCopies {
+		to.Unerased = "the purge has reached a limit of one run, or a new version uses packs that it had chosen: repeat it"
 	}
+	to.More = r.More && raftclient.ClusterVersion(j.o.State) >= feature.RepositoryProgress
 	to.Objects = r.Objects
 	to.Bytes = r.Bytes
 	to.Live = r.Live
@@ -195,6 +209,7 @@ func (j *job) newRun(ctx context.Context, o collect.Options) (_ *collect.Run, en
 	o.Encoder = j.o.Encoder
 	o.Reached = j.reached
 	o.Elsewhere = j
+	o.Progress = j.showProgress
 	if o.Writer, err = j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder}); err != nil {
 		return nil, nil, err
 	}
@@ -212,6 +227,12 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 	}
 	open := j.request != nil && j.request.Index > j.lastHandledRequest()
 	dry := open && j.request.DryRun
+	if !open && m == repacking {
+		if counted, skipped, err := j.skip(ctx, report); skipped || err != nil {
+			return counted, false, err
+		}
+	}
+	delete(j.idle, j.key)
 	r, end, err := j.newRun(ctx, collect.Options{Compact: m == repacking && !dry, Accept: open && j.request.Accept, Purge: j.purging()})
 	if err != nil {
 		return counted, false, err
@@ -229,7 +250,25 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 		return r.Report(), false, nil
 	}
 	condemned, err = j.commit(ctx, r, report, m)
+	if idle := r.Idle(); idle != nil && err == nil {
+		j.idle[j.key] = idle
+	}
 	return r.Report(), condemned, err
+}
+
+// skip ends a scheduled run without a mark if the last run on this node found no garbage, and neither the cluster state
+// nor the store's listing has changed since.
+func (j *job) skip(ctx context.Context, report *gallery.Collection) (counted collect.Report, skipped bool, err error) {
+	idle := j.idle[j.key]
+	if idle == nil {
+		return counted, false, nil
+	}
+	j.showProgress(collect.Progress{Phase: collect.Listing})
+	if same, err := idle.Unchanged(ctx, j.repo, j.state()); !same || err != nil {
+		return counted, false, err
+	}
+	report.State, report.Message = gallery.CollectionDone, "nothing has changed since the last mark"
+	return idle.Report, true, j.checkCatalog(ctx, false, false)
 }
 
 // purging reports whether this run was requested with --purge, which cannot do without repacking.
@@ -256,7 +295,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 		}
 	}
 
-	for range maxCondemnAttempts {
+	for attempt := range maxCondemnAttempts {
 		c, err := choose(ctx)
 		if err != nil || c.List.IsZero() {
 			return false, err
@@ -282,14 +321,25 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 			return err == nil, err
 		}
 
-		if _, _, err := j.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
-			return false, err
-		}
-		if err := r.Renew(ctx, j.state()); err != nil {
+		if err := j.catchUp(ctx, r, attempt+1 >= unfencedAttempts); err != nil {
 			return false, err
 		}
 	}
 	return false, errBusy
+}
+
+// catchUp brings a run up to the current state. With fence, it first keeps writers from completing. They repeat their
+// lookups and try again, as the commit of the list would make them do anyway.
+func (j *job) catchUp(ctx context.Context, r *collect.Run, fence bool) error {
+	if fence && raftclient.ClusterVersion(j.o.State) >= feature.RepositoryProgress {
+		if _, err := j.o.Reports.Report(ctx, &command.RepositoryFence{Repository: j.key, Claim: j.epoch, For: fenceTime}); err != nil {
+			return err
+		}
+	}
+	if _, _, err := j.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
+		return err
+	}
+	return r.Renew(ctx, j.state())
 }
 
 var errBusy = errors.New("garbage collection aborted: new replicas kept completing during the mark phase")
@@ -343,6 +393,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		List:       c.List,
 		Segments:   live,
 		Keys:       strings.Fields(c.Keys),
+		Progress:   j.showProgress,
 	})
 	var kept *gallery.Collection
 	if errors.Is(err, collect.ErrNoList) || errors.Is(err, collect.ErrUnreadable) ||
@@ -370,7 +421,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	if err := collect.DropList(ctx, j.repo, c.Claim, c.List); err != nil {
 		j.log.Info("leaving the deletion list to the next garbage collection", "error", err)
 	}
-	return j.repo.Prune(live)
+	return j.repo.Prune(stores.Refs(j.o.State.View().Repository(j.key).Segments))
 }
 
 // delete runs a sweep, which deletes the objects on a deletion list, and returns their number.

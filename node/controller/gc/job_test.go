@@ -211,3 +211,82 @@ func TestRequestsArePaced(t *testing.T) {
 		}
 	})
 }
+
+// A replica completes before every Condemn, for as long as the state machine lets it.
+func TestEndsBesideEndlessPublishes(t *testing.T) {
+	r := newHarness(t)
+	random := servetest.Random(t)
+	r.Publish(1, servetest.Solid(random, 64<<10))
+	garbage, _ := r.Objects("p/")
+	r.Remove(1)
+	published := 0
+	r.Before = func(c command.Command) {
+		if _, ok := c.(*command.RepositoryCondemn); ok && !r.Now.Before(r.Row().FencedUntil) {
+			published++
+			r.Publish(1+published, servetest.Solid(random, 64<<10))
+		}
+	}
+	r.step()
+	if published != unfencedAttempts || !r.Row().FencedUntil.IsZero() {
+		t.Errorf("%d publishes, and a fence until %v", published, r.Row().FencedUntil)
+	}
+	r.step()
+	r.freed(garbage)
+	r.check()
+}
+
+func TestScheduledRunSkipsAnUnchangedRepository(t *testing.T) {
+	r := newHarness(t)
+	random := servetest.Random(t)
+	r.Publish(1, servetest.Solid(random, 64<<10))
+	r.Publish(2, servetest.Solid(random, 64<<10))
+	marks := func() bool {
+		r.step()
+		skipped := strings.Contains(r.Row().Last.Message, "nothing has changed")
+		if r.Row().Condemned != nil {
+			r.step()
+		}
+		return !skipped
+	}
+	for _, c := range []struct {
+		name   string
+		change func()
+	}{
+		{"a publish", func() { r.Publish(3, servetest.Solid(random, 64<<10)) }},
+		{"a delete", func() { r.Remove(1) }},
+		{"a request", func() { r.Do(&command.RepositoryAsk{Region: "b"}) }},
+		{"a new object", func() { r.Must(r.Faults.Put(t.Context(), r.Repo.Keys.Prefix()+"stray", []byte("x"))) }},
+		{"a lost pack", func() {
+			packs, _ := r.Objects("p/")
+			r.Must(r.Faults.Delete(t.Context(), packs[0]))
+		}},
+	} {
+		marks()
+		marks()
+		before := *r.Row().Last
+		if marks() || r.Row().Last.State != gallery.CollectionDone || r.Row().Last.Live != before.Live || before.Live == 0 {
+			t.Fatalf("before %s: %+v, then %+v", c.name, before, r.Row().Last)
+		}
+		if c.change(); !marks() {
+			t.Errorf("the run after %s was skipped", c.name)
+		}
+	}
+}
+
+func TestLongRunShowsItsProgress(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r := newHarness(t)
+		r.Publish(1, servetest.Solid(servetest.Random(t), 64<<10))
+		r.Faults.Add(faults.Rule{Op: faults.List, Prefix: r.Repo.Keys.Prefix(), Delay: 10 * time.Second})
+		var shown []gallery.RepositoryWork
+		r.After = func(c command.Command, _ error) {
+			if _, ok := c.(*command.RepositoryWorking); ok {
+				shown = append(shown, *r.Row().Work)
+			}
+		}
+		r.step()
+		if len(shown) != 1 || shown[0].Phase != string(collect.Listing) || r.Row().Work != nil {
+			t.Errorf("shown %+v, and afterwards %+v", shown, r.Row().Work)
+		}
+	})
+}

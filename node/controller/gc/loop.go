@@ -15,6 +15,7 @@ import (
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
+	"loggia/transfer/collect"
 	"loggia/transfer/frame"
 )
 
@@ -43,10 +44,12 @@ type Loop struct {
 	*schedule.Loop
 	o    Options
 	pace schedule.Pace
+	idle map[gallery.RepositoryKey]*collect.Idle // from the last runs that found nothing to do; jobs run one at a time
 }
 
 func New(o Options) *Loop {
 	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
+	l.idle = map[gallery.RepositoryKey]*collect.Idle{}
 	l.Loop = schedule.New(schedule.Options{
 		Region: o.Region,
 		State:  o.State,

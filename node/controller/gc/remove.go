@@ -30,6 +30,7 @@ func (j *job) remove(ctx context.Context) {
 		j.log.Info("leaving an empty repository to the next garbage collection", "error", err)
 		return
 	}
+	delete(j.idle, j.key)
 	j.log.Info("removed the empty repository of a deleted encryption set")
 	if err := j.o.Repos.Evict(j.key); err != nil {
 		j.log.Warn("failed to delete the index cache of a removed repository", "error", err)

@@ -16,6 +16,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
@@ -144,7 +145,7 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 			return all, abortedRuns(all)
 		}
 
-		countdown.Update(len(open), "")
+		countdown.Update(len(open), progressNote(open))
 		if note := collectNote(all, time.Since(started)); note != told && note != "" {
 			told = note
 			fmt.Fprintln(countdown, note)
@@ -153,6 +154,17 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 			return v1.Collections{}, ctx.Err()
 		}
 	}
+}
+
+// progressNote describes the runs that report their progress.
+func progressNote(runs []v1.Collection) string {
+	var notes []string
+	for _, x := range runs {
+		if x.Progress.Phase != "" {
+			notes = append(notes, repositoryLabel(x)+": "+describe.Work(x.Progress))
+		}
+	}
+	return strings.Join(notes, "; ")
 }
 
 // collectNote explains why a run is not finished yet. It returns "" in the first seconds of marking.
@@ -214,13 +226,29 @@ func setLabel(x v1.Collection) string {
 	return "-"
 }
 
+// countCells returns the counts of the last run. It shows none that no run has measured.
+func countCells(x v1.Collection) []string {
+	cells := []string{fmt.Sprint(x.Objects), printable.Size(x.Bytes), printable.Size(x.Live),
+		printable.Size(x.GarbageBytes), printable.Size(x.Compacted)}
+	stopped := x.State == string(gallery.CollectionStopped)
+	switch {
+	case x.State == "Never", stopped && x.Objects == 0:
+		return slices.Repeat([]string{"-"}, len(cells))
+	case stopped && x.Live == 0: // it may have stopped during the listing
+		cells[2] = "-"
+	}
+	return cells
+}
+
 func collectionTable(all v1.Collections) output.Table {
 	t := output.Table{Head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE",
 		"GARBAGE", "COMPACTED", "REASON", "ENCRYPTION SET"}}
 	for _, x := range all.Value {
 		state := x.State
 		why := "-"
-		if x.Collecting != "" {
+		if x.Progress.Phase != "" {
+			state += " (running: " + describe.Work(x.Progress) + ")"
+		} else if x.Collecting != "" {
 			state += " (running)"
 		}
 		if x.Reason != "" {
@@ -230,6 +258,8 @@ func collectionTable(all v1.Collections) output.Table {
 			why = "not erased: " + x.Unerased
 		} else if x.Reason == "" && x.Kept > 0 {
 			why = fmt.Sprintf("replicas kept until another has been read back: %d", x.Kept)
+		} else if x.Reason == "" && x.More {
+			why = "a limit was reached; the next run finds more garbage"
 		}
 		if x.Held {
 			why = "needs operator action: " + why
@@ -239,9 +269,8 @@ func collectionTable(all v1.Collections) output.Table {
 		if !x.Ended.IsZero() {
 			last = printable.Time(x.Ended)
 		}
-		t.Add(x.Region, x.Store, fmt.Sprint(x.Slot), shortDomain(x.Domain), state, last,
-			fmt.Sprint(x.Objects), printable.Size(x.Bytes), printable.Size(x.Live),
-			printable.Size(x.GarbageBytes), printable.Size(x.Compacted), why, setLabel(x))
+		repository := []string{x.Region, x.Store, fmt.Sprint(x.Slot), shortDomain(x.Domain), state, last}
+		t.Add(slices.Concat(repository, countCells(x), []string{why, setLabel(x)})...)
 	}
 
 	if all.Off {

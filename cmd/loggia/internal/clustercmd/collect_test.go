@@ -73,3 +73,19 @@ func TestCollectionTableTellsRepositoriesApart(t *testing.T) {
 		}
 	}
 }
+
+func TestCollectionTableShowsOnlyWhatWasMeasured(t *testing.T) {
+	for x, want := range map[v1.Collection]string{
+		{State: "Never"}:                       "Never -",
+		{State: "Stopped", Reason: "Foreign"}:  "Stopped -",
+		{State: "Done"}:                        "Done 0 B",
+		{State: "Never", Collecting: "a node"}: "Never (running) -",
+		{State: "Never", Collecting: "a node", Progress: v1.WorkProgress{Phase: "Marking", Done: 1, Total: 4}}: "Never (running: marking 25%) -",
+	} {
+		table := collectionTable(v1.Collections{Value: []v1.Collection{x}})
+		cell := func(heading string) string { return table.Rows[0][slices.Index(table.Head, heading)] }
+		if got := cell("STATE") + " " + cell("BYTES"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

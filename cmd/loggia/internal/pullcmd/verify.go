@@ -244,11 +244,18 @@ func checkBar(e v1.CheckEvent, began map[string]time.Time) progress.Bar {
 	if began[key].IsZero() {
 		began[key] = time.Now()
 	}
+	note := fmt.Sprintf("%d disks, %d of %d packs", p.Disks, p.Packs, p.PacksTotal)
+	if p.Disks < p.DisksTotal {
+		note = fmt.Sprintf("%d of %d disks", p.Disks, p.DisksTotal)
+	}
+	if p.Phase != "" {
+		note = describe.Work(v1.WorkProgress{Phase: p.Phase}) + ", " + note
+	}
 	return progress.Bar{
 		Name:  name,
 		Done:  p.Bytes,
 		Total: p.BytesTotal,
-		Note:  fmt.Sprintf("%d disks, %d of %d packs", p.Disks, p.Packs, p.PacksTotal),
+		Note:  note,
 	}.WithRate(began[key])
 }
 

@@ -201,6 +201,9 @@ func collectionText(c *v1.RegionCollection) string {
 	if len(c.Running) > 0 {
 		out = append(out, "running on "+strings.Join(c.Running, ", "))
 	}
+	for _, p := range c.Progress {
+		out = append(out, p.Store+": "+describe.Work(p))
+	}
 	return strings.Join(out, ", ")
 }
 
@@ -229,6 +232,9 @@ func checkText(c *v1.RegionCheck) string {
 	}
 	if len(c.Running) > 0 {
 		out = append(out, "running on "+strings.Join(c.Running, ", "))
+	}
+	for _, p := range c.Progress {
+		out = append(out, p.Store+": "+describe.Work(p))
 	}
 	return strings.Join(out, ", ")
 }

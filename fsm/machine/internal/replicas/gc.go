@@ -22,6 +22,7 @@ func repositoryClaim(e *apply.Entry, c *command.RepositoryClaim) (*gallery.Repos
 		return nil, apply.Fail(gallery.ErrClaimed, repositoryName(c.Repository),
 			"node %s is running garbage collection or a scrub on it until %s", row.Claim.Node, row.Claim.Deadline.Format("15:04:05Z"))
 	}
+	clearClaim(&row)
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}
 	row.Checking = c.Checking
 	RecordLease(e.Tx, c.Repository, !c.Checking)
@@ -33,9 +34,16 @@ func repositoryClaim(e *apply.Entry, c *command.RepositoryClaim) (*gallery.Repos
 // the committed state.
 func EndRepositoryClaim(tx *state.Tx, r *gallery.Repository) {
 	row := *r
+	clearClaim(&row)
+	state.Put(tx, &row)
+}
+
+// clearClaim removes a repository's lease, and what lasts only as long.
+func clearClaim(row *gallery.Repository) {
 	row.Claim = nil
 	row.Checking = false
-	state.Put(tx, &row)
+	row.Work = nil
+	row.FencedUntil = time.Time{}
 }
 
 // claimedRepository returns the repository if its current lease has the given epoch, and ErrStaleClaim otherwise (D5).
@@ -53,14 +61,39 @@ func repositoryRelease(e *apply.Entry, c *command.RepositoryRelease) (*apply.Non
 		return nil, err
 	}
 	row := *old
-	row.Claim = nil
-	row.Checking = false
+	clearClaim(&row)
 	if c.Report != nil {
 		row.Last = gcReport(c.Report, c.Claim)
 		row.Last.Ended = e.Now()
 	}
 	state.Put(e.Tx, &row)
 	return nil, nil
+}
+
+func repositoryWorking(e *apply.Entry, c *command.RepositoryWorking) (*apply.None, error) {
+	old, err := claimedRepository(e.View, c.Repository, c.Claim)
+	if err != nil {
+		return nil, err
+	}
+	row, work := *old, c.Work
+	row.Work = &work
+	state.Put(e.Tx, &row)
+	return nil, nil
+}
+
+func repositoryFence(e *apply.Entry, c *command.RepositoryFence) (*apply.None, error) {
+	old, err := claimedRepository(e.View, c.Repository, c.Claim)
+	if err != nil {
+		return nil, err
+	}
+	setFence(e.Tx, old, e.Now().Add(c.For))
+	return nil, nil
+}
+
+func setFence(tx *state.Tx, old *gallery.Repository, until time.Time) {
+	row := *old
+	row.FencedUntil = until
+	state.Put(tx, &row)
 }
 
 func gcReport(r *gallery.Collection, claim uint64) *gallery.Collection {

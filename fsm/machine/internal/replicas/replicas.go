@@ -18,6 +18,8 @@ var Handlers = []apply.Handler{
 	apply.Handle(repositoryRelease),
 	apply.Handle(repositorySweep),
 	apply.Handle(repositoryAsk),
+	apply.Handle(repositoryWorking),
+	apply.Handle(repositoryFence),
 
 	apply.Handle(expireOperations),
 

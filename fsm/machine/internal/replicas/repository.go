@@ -3,6 +3,7 @@ package replicas
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
@@ -13,11 +14,14 @@ import (
 )
 
 // ChangeSegments adds and removes live segments of a repository. It fails with ErrStaleRepository if the epoch has
-// changed, or a segment to remove is not live (D5).
+// changed, a segment to remove is not live (D5), or a collection has fenced the repository.
 func ChangeSegments(tx *state.Tx, k gallery.RepositoryKey, epoch uint64, add []gallery.Segment, remove []digest.Digest) error {
 	old := tx.Repository(k)
 	if old.Epoch != epoch {
 		return apply.Fail(gallery.ErrStaleRepository, "", "the repository's epoch is %d, not %d", old.Epoch, epoch)
+	}
+	if tx.Now().Before(old.FencedUntil) {
+		return apply.Fail(gallery.ErrStaleRepository, "", "garbage collection is changing the repository's index")
 	}
 
 	kept := make([]gallery.Segment, 0, len(old.Segments)+len(add))
@@ -116,6 +120,9 @@ func repositoryCondemn(e *apply.Entry, c *command.RepositoryCondemn) (*gallery.R
 	if e.Knows(feature.GarbageCollection) {
 		if err := checkCondemn(e.Tx, c, old); err != nil {
 			return nil, err
+		}
+		if !old.FencedUntil.IsZero() {
+			setFence(e.Tx, old, time.Time{})
 		}
 		if err := ChangeSegments(e.Tx, c.Repository, c.Epoch, c.Add, c.Remove); err != nil {
 			return nil, apply.WithResource(err, repositoryName(c.Repository))
