@@ -14,6 +14,7 @@ import (
 	"loggia/node/controller/importer"
 	"loggia/node/controller/mirror"
 	"loggia/node/data/download"
+	"loggia/node/data/usage"
 	"loggia/node/links"
 	"loggia/node/member"
 	"loggia/node/recovery"
@@ -31,6 +32,7 @@ type parts struct {
 	services     service.Services      // the use cases behind every API
 	region       *regional             // stores, uploads, downloads, replication, GC and scrubs
 	files        *download.Files       // disks as files
+	meter        *usage.Meter          // how much this node's stores hold
 	board        *status.Board
 	backupSource recovery.BackupSource
 	arm          azure.Options // shared by the API and the deployer, which have one memory budget for templates
@@ -48,7 +50,7 @@ func (n *Node) assemble() error {
 	if err != nil {
 		return err
 	}
-	n.serve(clients, n.peerAPI(p.region, clients))
+	n.serve(clients, n.serveStoredBytes(p.meter, n.peerAPI(p.region, clients)))
 	// A node that starts or stops must not seem to run behind a closed port.
 	n.gossip.AnswerHails(true)
 	n.life.onStop("hails", func(context.Context) error { n.gossip.AnswerHails(false); return nil })
@@ -140,6 +142,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 	p.observed.Stores = p.region.repos // set late, because the repositories depend on the services
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
 	n.reader = p.region.reader
+	n.meterStores(p)
 	n.monitor = n.newMonitor(p)
 	p.board = status.New(status.Options{
 		Self:      n.id.Node,

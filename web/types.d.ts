@@ -95,6 +95,7 @@ interface Store {
   name: string; zone?: string; class: string; kind: string; state: string; reason?: string; draining?: boolean;
   totalBytes?: number; freeBytes?: number;
 }
+interface StoreUsage { storedBytes?: number; measured?: string; note?: string; imageDataBytes: number }
 interface Region {
   name: string; nodes: number; stores: Store[];
   check?: { lost: number; damaged: number; repaired: number; failed?: number; message?: string };

@@ -20,6 +20,11 @@ func (c *Client) Stores(ctx context.Context, region string) (v1.List[v1.StoreSta
 	return fetch[v1.List[v1.StoreStatus]](ctx, c, "/v1/stores", url.Values{"region": {region}})
 }
 
+// StoresWithUsage is Stores with their Usage, which takes up to 3 seconds longer. A node of an earlier release omits it.
+func (c *Client) StoresWithUsage(ctx context.Context, region string) (v1.List[v1.StoreStatus], error) {
+	return fetch[v1.List[v1.StoreStatus]](ctx, c, "/v1/stores", url.Values{"region": {region}, "usage": {"true"}})
+}
+
 // Store returns one store.
 func (c *Client) Store(ctx context.Context, region, name string) (v1.StoreStatus, error) {
 	return fetch[v1.StoreStatus](ctx, c, escape("v1", "stores", region, name), nil)

@@ -110,6 +110,7 @@ type Services struct {
 	Activity  ActivityService
 	Takeover  TakeoverService
 	Adoption  AdoptionService
+	Meter     StoreMeter // nil without a data path
 }
 
 // ClusterService is what the routes of regions, members and Raft need.

@@ -16,8 +16,21 @@ type StoreAdmin interface {
 	RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error)
 }
 
+// StoreMeter finds out how much the stores hold.
+type StoreMeter interface {
+	AddUsage(ctx context.Context, stores []v1.StoreStatus)
+}
+
 func (h *Handler) ListStores(r *http.Request) (v1.List[v1.StoreStatus], error) {
-	all, err := h.s.Cluster.Stores(r.Context(), r.URL.Query().Get("region"))
+	q := r.URL.Query()
+	usage := q.Get("usage")
+	if q.Has("usage") && usage != "true" && usage != "false" {
+		return v1.List[v1.StoreStatus]{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "usage", Message: "must be true or false"}
+	}
+	all, err := h.s.Cluster.Stores(r.Context(), q.Get("region"))
+	if usage == "true" && h.s.Meter != nil {
+		h.s.Meter.AddUsage(r.Context(), all)
+	}
 	return list(all), err
 }
 

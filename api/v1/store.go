@@ -1,5 +1,7 @@
 package v1
 
+import "time"
+
 // StoreStatus is a store with its place in the cluster and what it holds.
 type StoreStatus struct {
 	Store
@@ -15,6 +17,18 @@ type StoreStatus struct {
 	LastCopies []string `json:"lastCopies,omitempty"`
 	DrainError string   `json:"drainError,omitempty"` // why a replica cannot move; it is retried
 	Warnings   []string `json:"warnings,omitempty"`   // about the bucket's configuration
+
+	Usage *StoreUsage `json:"usage,omitempty"` // only in a list with usage=true
+}
+
+// StoreUsage says how much Loggia keeps in a store, for all tenants together.
+type StoreUsage struct {
+	// Stored is the size of all packs, index segments and records, including garbage. It is absent if it is unknown.
+	Stored   *int64    `json:"storedBytes,omitempty"`
+	Measured time.Time `json:"measured,omitzero"` // when the store was last listed
+	Note     string    `json:"note,omitempty"`    // why Stored is unknown or outdated
+	// ImageData is the guest bytes outside holes of the disks that have a complete replica in the store.
+	ImageData int64 `json:"imageDataBytes"`
 }
 
 // StoreRemoval holds the query parameters of a request to remove a store.

@@ -222,7 +222,7 @@ func (h Handlers) stores() []Route {
 			Mode:    Read,
 			Action:  regionsType + "/read",
 			At:      authz.Root,
-			Params:  "region",
+			Params:  "region store.usage",
 			Handler: jsonOut(h.Manage.ListStores),
 		},
 		{

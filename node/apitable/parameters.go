@@ -112,6 +112,8 @@ var Parameters = map[string]Parameter{
 	"status.after":    query("after", text, "The previous page's next"),
 	"status.problems": query("problems", oneOf("all", "none"), "Problems to list; none makes the request cheaper"),
 
+	"store.usage": query("usage", boolean, "Include how much each store holds; takes up to 3 seconds"),
+
 	"tree.outlineAbove": query(v1.OutlineAboveParam, integer, "Omit the leaves if the disk has more chunks than this"),
 	"tree.spans":        query(v1.SpansParam, text, "Send only the leaves of these spans; at most 64, comma-separated"),
 

@@ -52,6 +52,22 @@ func TestStoreRunbook(t *testing.T) {
 	s.ok(t, "publish", shared, "g/i/1.0.0", "--regions", "a,b")
 	s.at("b").ok(t, "publish", single, "g/i/2.0.0", "--regions", "b")
 
+	// The node of region a asks that of b.
+	packs, _ := filepath.Glob(filepath.Join(s.home("b"), "store", "*", "*", "*", "[gimpuv]", "*", "*"))
+	var stored int64
+	for _, path := range packs {
+		if info, err := os.Stat(path); err == nil {
+			stored += info.Size()
+		}
+	}
+	eventually(t, "the size of the store", func() error {
+		u := read[[]v1.StoreStatus](t, s.user, "store", "list", "--region", "b")[0].Usage
+		if u == nil || u.Stored == nil || *u.Stored != stored || stored == 0 || u.ImageData == 0 {
+			return fmt.Errorf("%+v, want %d bytes", u, stored)
+		}
+		return nil
+	})
+
 	s.fails(t, 2, []string{"REGION/NAME"}, "store", "drain", "main")
 	s.fails(t, 3, []string{"store list"}, "store", "drain", "b/none")
 	s.fails(t, 5, []string{"no other standard store"}, "store", "drain", "b/main")

@@ -48,6 +48,7 @@ story(`${COUNT} regions`, () => cluster.start(), () => {
     await follow('Cluster');
     await table('Nodes').waitFor();
     assert.deepEqual(await Promise.all(['Stores', 'Nodes'].map((name) => row('', table(name)).count())), [MAX_ROWS, MAX_ROWS]);
+    await see('of image data', table('Stores'));
     await see('up', table('Links'));
     assert.equal(await row('', table('Links')).count(), MAX_ROWS);
     await check('many-cluster');

@@ -8,20 +8,21 @@ import { badge, bar, detail, empty, heading, link, notAllowed, notice, problemLi
 import { problemNotices, storesAddress } from './problems.js';
 
 const READ_STATUS = 'Loggia.Cluster/status/read';
+const READ_REGIONS = 'Loggia.Cluster/regions/read';
 const LOW_SPACE = 0.1;
 
 /** @typedef {Status & {voters: string[], reachable: number, quorum: number}} Cluster */
 
 /** @returns {Promise<View>} */
 export default async function clusterView() {
-  const cluster = await loadCluster();
+  const [cluster, usage] = await Promise.all([loadCluster(), loadUsage()]);
   return {
     title: 'Cluster',
     content: [
       heading('Cluster', ''),
       cluster
         ? [problemList(clusterProblems(cluster, ({ check }) => !['latest', 'mirror'].includes(check)), 'No problems with nodes or stores'),
-          summary(cluster), stores(cluster), nodes(cluster), await links()]
+          summary(cluster), stores(cluster, usage), nodes(cluster), await links()]
         : h('div.card', {}, notAllowed(`${READ_STATUS} at the scope /`)),
     ],
   };
@@ -40,6 +41,26 @@ export async function loadCluster() {
   const voters = peers.value.filter((peer) => peer.voter).map((peer) => peer.id);
   const reachable = status.members.filter((member) => voters.includes(member.id) && member.gossip === 'alive').length;
   return { ...status, voters, reachable, quorum: Math.floor(voters.length / 2) + 1 };
+}
+
+/** Returns what each REGION/NAME holds. The page must also work without it, as during an outage. */
+async function loadUsage() {
+  /** @type {List<{region: string, name: string, usage?: StoreUsage}>} */
+  const { value } = (await permissions(''))(READ_REGIONS)
+    ? await v1('/stores', { params: { usage: 'true', consistency: 'stale' } }).catch((error) => {
+      if (error instanceof ApiError && error.status >= 500) return { value: [] };
+      throw error;
+    })
+    : { value: [] };
+  return new Map(value.map(({ region, name, usage }) => [`${region}/${name}`, usage]));
+}
+
+/** @param {StoreUsage} [usage] */
+function stored(usage) {
+  if (!usage) return detail('Unknown');
+  const { storedBytes, measured, note, imageDataBytes } = usage;
+  return [storedBytes === undefined ? 'Unknown' : bytes(storedBytes), detail(`for ${bytes(imageDataBytes)} of image data`),
+    note && prose(detail(measured ? `Measured ${ago(measured)}; ${note}` : note))];
 }
 
 /** @param {Store} store */
@@ -66,18 +87,19 @@ function summary({ regions, members, voters, reachable, quorum }) {
     ['Voters reachable', `${reachable} of ${voters.length}`, `Quorum is ${quorum}`]);
 }
 
-/** Stores that need attention come first. @param {Cluster} cluster */
-function stores({ regions }) {
+/** Stores that need attention come first. @param {Cluster} cluster @param {Map<string, StoreUsage | undefined>} usage */
+function stores({ regions }, usage) {
   const urgency = (/** @type {Store} */ store) => (store.state === 'ok' ? Number(freeFraction(store) < LOW_SPACE) : 2);
   return listCard({
     title: 'Stores',
-    columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Space'],
+    columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Stored', 'Space'],
     items: regions.flatMap((region) => region.stores.map((store) => ({ ...store, region: region.name }))).sort((a, b) => urgency(b) - urgency(a)),
     texts: (store) => [store.region, store.name, store.zone, store.state, `${store.region}/${store.name}`],
     row: (store) => [
       store.region, store.name, store.zone ?? '–', `${store.class}, ${store.kind}`,
       [badge(store.state === 'ok' ? 'ok' : 'bad', store.state), store.draining && badge('warn', 'draining'),
         store.reason && prose(detail(store.reason))],
+      stored(usage.get(`${store.region}/${store.name}`)),
       store.totalBytes
         ? [bar(freeFraction(store) < LOW_SPACE ? 'warn' : 'info', 'Used space', 1 - freeFraction(store)),
           detail(`${bytes(store.freeBytes)} free of ${bytes(store.totalBytes)}`)]

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,8 +60,8 @@ func storeListCommand(env *cli.Env) *cobra.Command {
 	}
 	region := cmd.Flags().String("region", "", "list only this region's stores")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		all, err := cl.Stores(cmd.Context(), *region)
-		return output.PrintAll(env.UI, storeStatusTable, all.Value, err)
+		all, err := cl.StoresWithUsage(cmd.Context(), *region)
+		return output.PrintAll(env.UI, storeUsageTable, all.Value, err)
 	})
 	return cmd
 }
@@ -196,9 +197,40 @@ func storeStatusTable(all ...v1.StoreStatus) output.Table {
 		if s.Draining && s.Replicas+s.Uploads == 0 {
 			notes = append(notes, "drained, ready to remove")
 		}
+		if note := usageNote(s.Usage); note != "" {
+			notes = append(notes, note)
+		}
 		t.Add(s.Region+"/"+s.Name, describe.StoreStateText(s.Store), s.Class, printable.Dash(s.Zone), fmt.Sprint(len(s.Nodes)),
 			fmt.Sprint(s.Replicas), fmt.Sprint(s.Pending), fmt.Sprint(len(s.LastCopies)), free, s.Location,
 			printable.Dash(strings.Join(append(notes, s.Warnings...), "; ")))
 	}
 	return t
+}
+
+// storeUsageTable is storeStatusTable with the sizes after FREE.
+func storeUsageTable(all ...v1.StoreStatus) output.Table {
+	t := storeStatusTable(all...)
+	at := slices.Index(t.Head, "FREE") + 1
+	t.Head = slices.Insert(t.Head, at, "STORED", "IMAGE DATA")
+	for i, s := range all {
+		stored, imageData := "unknown", "unknown"
+		if s.Usage != nil {
+			imageData = printable.Size(s.Usage.ImageData)
+		}
+		if s.Usage != nil && s.Usage.Stored != nil {
+			stored = printable.Size(*s.Usage.Stored)
+		}
+		t.Rows[i] = slices.Insert(t.Rows[i], at, stored, imageData)
+	}
+	return t
+}
+
+func usageNote(u *v1.StoreUsage) string {
+	switch {
+	case u == nil || u.Note == "":
+		return ""
+	case u.Stored == nil:
+		return "size unknown: " + u.Note
+	}
+	return "size as of " + printable.Time(u.Measured) + ": " + u.Note
 }
