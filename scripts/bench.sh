@@ -18,6 +18,7 @@ boot        a Debian boot over NBD, compared with a local file
 memory      peak memory with disks of 1 GiB to 1 TiB, with 12 GB of data, and with 8 replications
 clone       new disk space and time of a seeded pull on XFS
 many        CPU time and memory at 1,000 and 10,000 versions
+large       jobs beside a store of 50 GB to 5 TB, and with a disk of 1 TB, on scale models
 regions     CPU time per region at 10, 40 and 100 regions'
 
 if [[ $name == list ]]; then
@@ -113,5 +114,5 @@ clone)
   compare "${paths[@]}" "$@"
   ;;
 many) compare "$@" ;;
-regions) compare -out "$BENCH_OUT/$name" "$@" ;;
+large | regions) compare -out "$BENCH_OUT/$name" "$@" ;;
 esac
