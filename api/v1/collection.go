@@ -44,7 +44,7 @@ type Collection struct {
 type WorkProgress struct {
 	Store string `json:"store"` // name
 	// Phase is Marking, Assigning, Compacting, Listing, Verifying, Indexing or Deleting for a garbage collection, and
-	// Indexing, Walking, Listing, Reading or Repairing for a scrub. A phase can recur.
+	// Reindexing, Indexing, Walking, Listing, Reading or Repairing for a scrub. A phase can recur.
 	Phase string `json:"phase"`
 	Done  int64  `json:"done"`
 	Total int64  `json:"total,omitempty"` // absent if it is unknown

@@ -22,7 +22,9 @@ func (g *harness) ids(d testDisk) map[chunk.ID]bool {
 		}
 		return nil
 	}}
-	g.must(manifest.ReachDisk(g.t.Context(), v, d.Root, d.Table, visit))
+	root, err := manifest.Reach(g.t.Context(), v, d.Root, visit)
+	g.must(err)
+	g.must(manifest.ReachTable(g.t.Context(), v, root, d.Table, visit))
 	return ids
 }
 

@@ -51,6 +51,8 @@ type Walk struct {
 	// Lacks is called for each tree node and chunk that the holder does not have, in the order of the disk's content and
 	// possibly more than once. Without it, the walk ends at the first gap.
 	Lacks func(chunk.ID, pack.Kind) error
+	// WholeLeaf is called for each manifest leaf whose chunks the holder has all.
+	WholeLeaf func(node chunk.ID) error
 }
 
 // Gaps describes what keeps a disk from being whole.
@@ -85,12 +87,14 @@ type walker struct {
 	Walk
 	gaps           Gaps
 	callbackFailed bool       // its error may look like that of a read, but is no gap
+	lastNode       chunk.ID   // the node that was read last, which in leaf is the leaf
 	ids            []chunk.ID // of the current leaf
 	present        []bool     // for each id of the current lookup
 }
 
 // Node implements manifest.Getter.
 func (k *walker) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+	k.lastNode = id
 	node, err := k.Holder.Node(ctx, id)
 	if err != nil {
 		_ = k.Holder.locateAll([]chunk.ID{id}, func(_ int, loc index.Location) error { // the same lookup has just been made
@@ -131,8 +135,11 @@ func (k *walker) leaf(l *manifest.Leaf) error {
 			k.ids = append(k.ids, e.ID)
 		}
 	}
-	_, err := k.lookUp(k.ids, pack.Data)
-	return err
+	whole, err := k.lookUp(k.ids, pack.Data)
+	if !whole || k.WholeLeaf == nil {
+		return err
+	}
+	return k.fromCallback(k.WholeLeaf(k.lastNode))
 }
 
 // lookUp passes each id to Found or Lacks, and reports whether the holder has them all.

@@ -1,11 +1,13 @@
 package scrub
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"loggia/blobstore"
@@ -24,16 +26,32 @@ func packKey(p index.Pack) chunk.ID {
 	return digest.Of(binary.BigEndian.AppendUint64(b, p.Epoch))
 }
 
-// countPacks sets flagListed on the packs that live segments list, and computes the totals of the progress.
-func (c *scrubber) countPacks() error {
-	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
+// eachPack calls fn for every pack of every live segment, with the pack's value in c.needed.
+func (c *scrubber) eachPack(ctx context.Context, fn func(p index.Pack, dir *pack.Directory, v uint64) error) error {
+	last := -1
+	return c.view.Packs(func(segment int, p index.Pack, dir *pack.Directory) error {
+		if segment != last {
+			last = segment
+			c.reportProgress() // lets the caller interrupt the scrub
+		}
 		v, _, err := c.needed.Get(packKey(p))
-		if err != nil || v&flagListed != 0 {
+		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
+		}
+		return fn(p, dir, v)
+	})
+}
+
+// countPacks sets flagListed on the packs that live segments list, and computes the totals of the progress.
+func (c *scrubber) countPacks(ctx context.Context) error {
+	return c.eachPack(ctx, func(p index.Pack, _ *pack.Directory, v uint64) error {
+		if v&flagListed != 0 {
+			return nil
 		}
 		c.progress.PacksTotal++
 		c.progress.BytesTotal += p.Size
-		return c.flag(p, flagListed)
+		c.unneeded++
+		return c.needed.Add(packKey(p), v|flagListed)
 	})
 }
 
@@ -45,7 +63,13 @@ func (c *scrubber) listStore(ctx context.Context) error {
 	}
 
 	prefix := c.Repository.Keys.Prefix()
+	var listed int64
+	c.report(Listing, 0, c.progress.PacksTotal)
 	err := c.Repository.Store.List(ctx, prefix, "", func(i blobstore.Info) error {
+		listed++
+		if listed%1000 == 0 {
+			c.report(Listing, listed, c.progress.PacksTotal)
+		}
 		o, err := c.Repository.Keys.Parse(i.Key)
 		switch {
 		case err != nil:
@@ -64,7 +88,7 @@ func (c *scrubber) listStore(ctx context.Context) error {
 				return err
 			}
 			if v&flagListed != 0 {
-				return c.flag(p, flagSeen|uint64(i.Size)<<sizeShift)
+				return c.needed.Add(packKey(p), v|flagSeen|uint64(i.Size)<<sizeShift)
 			}
 		}
 		return c.Found(Finding{Kind: Orphaned, Key: i.Key, Size: i.Size})
@@ -79,56 +103,79 @@ func (c *scrubber) listStore(ctx context.Context) error {
 // packs checks every pack in a live segment, because a writer may deduplicate against any indexed pack. Packs without
 // live chunks are checked only for existence and size, unless they are known to be damaged.
 func (c *scrubber) packs(ctx context.Context) error {
-	if c.Part == nil {
-		return c.pass(ctx, func(digest.Digest) bool { return true })
-	}
-	if err := c.pass(ctx, func(id digest.Digest) bool { return !c.Part.contains(id) }); err != nil {
+	c.report(Reading, 0, c.progress.PacksTotal)
+	var inPart int64
+	err := c.eachPack(ctx, func(p index.Pack, _ *pack.Directory, _ uint64) error {
+		if c.Part != nil && c.Part.contains(p.ID) {
+			inPart++
+			return nil
+		}
+		return c.pack(ctx, p)
+	})
+	if err != nil || c.Part == nil {
 		return err
 	}
 	if err := c.Part.reached(c.Part.From); err != nil {
 		return err
 	}
-	for _, to := range c.Part.steps(c.progress.PacksTotal) {
-		if err := c.pass(ctx, func(id digest.Digest) bool { return Position(id) < to }); err != nil {
-			return err
+
+	steps := c.Part.steps(inPart)
+	from := c.Part.From
+	for some := range slices.Chunk(steps, maxSortedPacks/stepPacks) {
+		var packs []index.Pack
+		if inPart > 0 {
+			if packs, err = c.sortedPacks(ctx, from, some[len(some)-1]); err != nil {
+				return err
+			}
 		}
-		if err := c.Part.reached(to); err != nil {
-			return err
+		for _, to := range some {
+			for ; len(packs) > 0 && Position(packs[0].ID) < to; packs = packs[1:] {
+				if err := c.pack(ctx, packs[0]); err != nil {
+					return err
+				}
+			}
+			if err := c.Part.reached(to); err != nil {
+				return err
+			}
+			from = to
 		}
 	}
 	return nil
 }
 
-// pass checks the packs whose ids chosen accepts, except those that an earlier pass has checked.
-func (c *scrubber) pass(ctx context.Context, chosen func(digest.Digest) bool) error {
-	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
-		if !chosen(p.ID) {
-			return nil
+// sortedPacks returns the listed packs in a range of positions, in ascending order.
+func (c *scrubber) sortedPacks(ctx context.Context, from, to uint64) (packs []index.Pack, err error) {
+	err = c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
+		if at := Position(p.ID); from <= at && at < to {
+			packs = append(packs, p)
 		}
-		v, _, err := c.needed.Get(packKey(p))
-		if err != nil || v&flagListed == 0 {
-			return err
-		}
-		if err := c.needed.Add(packKey(p), v&^flagListed); err != nil { // check each pack once
-			return err
-		}
-		if err := c.pack(ctx, p, v); err != nil {
-			return err
-		}
-		c.progress.Packs++
-		c.progress.Bytes += p.Size
-		c.reportProgress()
-		return nil
+		return ctx.Err()
 	})
+	slices.SortFunc(packs, func(a, b index.Pack) int { return cmp.Compare(Position(a.ID), Position(b.ID)) })
+	return packs, err
 }
 
-func (c *scrubber) pack(ctx context.Context, p index.Pack, v uint64) error {
-	f, err := c.inspect(ctx, p, v)
-	if err != nil || f == nil {
+// pack checks a pack, unless that has been done.
+func (c *scrubber) pack(ctx context.Context, p index.Pack) error {
+	v, _, err := c.needed.Get(packKey(p))
+	if err != nil || v&flagListed == 0 {
 		return err
 	}
-	f.Pack = &p
-	return c.Found(*f)
+	if err := c.needed.Add(packKey(p), v&^flagListed); err != nil {
+		return err
+	}
+	f, err := c.inspect(ctx, p, v)
+	if f != nil && err == nil {
+		f.Pack = &p
+		err = c.Found(*f)
+	}
+	if err != nil {
+		return err
+	}
+	c.progress.Packs++
+	c.progress.Bytes += p.Size
+	c.report(Reading, c.progress.Packs, c.progress.PacksTotal)
+	return nil
 }
 
 // inspect returns a finding for a pack, or nil if it is intact.
@@ -148,7 +195,7 @@ func (c *scrubber) inspect(ctx context.Context, p index.Pack, v uint64) (*Findin
 	if size != p.Size {
 		return &Finding{Kind: Damaged, Key: key, Size: size, Detail: fmt.Sprintf("%d bytes, want %d", size, p.Size)}, nil
 	}
-	if garbage := v&flagNeeded == 0 && !c.knownDamaged(p.ID); garbage || !c.reads(p.ID) && v&flagSuspect == 0 {
+	if garbage := v&(flagNeeded|flagCopy) == 0 && !c.knownDamaged(p.ID); garbage || !c.reads(p.ID) && v&flagSuspect == 0 {
 		return nil, nil
 	}
 	c.progress.ReadPacks++

@@ -31,16 +31,17 @@ func (p *Part) contains(id digest.Digest) bool {
 	return p.From <= at && at < p.To
 }
 
-// stepPacks is the approximate number of packs between calls of Reached. maxSteps limits the passes over the segments.
 const (
+	// stepPacks is the approximate number of packs between calls of Reached.
 	stepPacks = 32
-	maxSteps  = 256
+	// maxSortedPacks is about how many packs of a part one pass over the segments collects. They take 56 MiB, and hold 8 TiB.
+	maxSortedPacks = 1 << 20
 )
 
-// steps divides the part into steps for a repository with this many packs, and returns their end positions.
+// steps divides a part that has this many packs into steps, and returns their end positions.
 func (p *Part) steps(packs int64) []uint64 {
 	width := p.To - p.From
-	n := min(maxSteps, 1+uint64(float64(packs)*float64(width)/End/stepPacks))
+	n := 1 + uint64(packs)/stepPacks
 	var out []uint64
 	for i := range n {
 		out = append(out, p.From+width*(i+1)/n)

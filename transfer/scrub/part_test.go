@@ -3,6 +3,7 @@ package scrub_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/scrub"
+	"loggia/transfer/serve/servetest"
 )
 
 // part scrubs one part of the repository.
@@ -92,5 +94,19 @@ func TestReliesNamesThePacks(t *testing.T) {
 	}))
 	if n != len(packs) || n < 3 {
 		t.Errorf("%d packs named, %d of them are there", len(packs), n)
+	}
+}
+
+// The walk of a disk stays in one pack, but a lookup of a single chunk finds the copy in a newer one.
+func TestOtherCopiesOfNeededChunksAreRead(t *testing.T) {
+	g := &harness{Region: servetest.New(t, servetest.Memory()), t: t}
+	m := servetest.NewModel(1, 100)
+	g.disks = append(g.disks, g.WriteModel(m, nil))
+	g.WriteModel(m[50:60], nil)
+	key, b := g.key(fmt.Sprintf("p/%016x/", g.Epoch))
+	b[100] ^= 1
+	g.must(g.Store.Put(t.Context(), key, b))
+	if found, _ := g.check(false); len(bad(found)) != 1 || bad(found)[0].Key != key {
+		t.Errorf("found %+v, want %s", found, key)
 	}
 }

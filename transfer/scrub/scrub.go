@@ -15,6 +15,7 @@ import (
 	"loggia/transfer/collect"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
+	"loggia/transfer/internal/positions"
 	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
 )
@@ -45,6 +46,17 @@ type Finding struct {
 // Bad reports whether the finding needs a repair or an operator. Only orphaned objects do not.
 func (f Finding) Bad() bool { return f.Kind != Orphaned }
 
+// Phase is a step of a scrub.
+type Phase string
+
+// The phases, in their order.
+const (
+	Indexing Phase = "Indexing" // counts segments
+	Walking  Phase = "Walking"  // counts disks
+	Listing  Phase = "Listing"  // counts objects; the total is an estimate
+	Reading  Phase = "Reading"  // counts packs
+)
+
 // Progress describes a running scrub. The totals come from the segments.
 type Progress struct {
 	Packs, PacksTotal int64
@@ -52,6 +64,10 @@ type Progress struct {
 	Disks             int64
 
 	ReadPacks, ReadBytes int64 // read in full and verified
+
+	DisksTotal  int64
+	Phase       Phase
+	Done, Total int64 // of the phase
 }
 
 // Options configures Run.
@@ -77,7 +93,8 @@ func Run(ctx context.Context, o Options) error {
 	}
 	c := &scrubber{
 		Options:  o,
-		known:    idset.New(o.TempDir, 0),
+		known:    idset.New(o.TempDir, 1<<16),
+		flagged:  map[index.Pack]uint64{},
 		needed:   idset.New(o.TempDir, 1<<16),
 		roots:    map[digest.Digest]bool{},
 		recorded: map[digest.Digest][]uint64{},
@@ -97,6 +114,7 @@ const (
 	flagListed              // a live segment lists it
 	flagSeen                // the store's listing includes it
 	flagSuspect             // it is read even outside the Part, for example because a node could not be read from it
+	flagCopy                // it shares a chunk with a pack that has flagNeeded
 	sizeShift   = 8
 )
 
@@ -104,15 +122,18 @@ const (
 type scrubber struct {
 	Options
 	view     *repository.View
-	known    *idset.Set // nodes and chunks that were already looked up in the index
-	needed   *idset.Set // flags and size of each pack, by packKey
+	known    *idset.Set            // nodes that were entered, and chunks that the index lacks
+	needed   *idset.Set            // flags and size of each pack, by packKey
+	flagged  map[index.Pack]uint64 // a cache of the flags that the walks have set in needed
+	suspect  positions.Set         // records of the chunks whose packs all have flagSuspect
 	roots    map[digest.Digest]bool
 	named    map[content]bool           // contents of the complete disks
 	recorded map[digest.Digest][]uint64 // epochs of each root's version records, ascending
 	list     collect.List
 	open     map[uint64]bool
 	progress Progress
-	failed   int // objects in a row whose reads failed, and that were not known to be damaged
+	unneeded int64 // listed packs without flagNeeded
+	failed   int   // objects in a row whose reads failed, and that were not known to be damaged
 }
 
 func (c *scrubber) run(ctx context.Context) error {
@@ -127,12 +148,14 @@ func (c *scrubber) run(ctx context.Context) error {
 	defer view.Close()
 	c.view = view.Avoiding(func(p index.Pack) bool { return c.knownDamaged(p.ID) }) // read trees from intact packs if possible
 
-	if err := c.countPacks(); err != nil {
+	if err := c.countPacks(ctx); err != nil {
 		return err
 	}
 
+	c.progress.DisksTotal = int64(len(c.State.Whole) + len(c.State.Partial))
+	c.report(Walking, 0, c.progress.DisksTotal)
 	if c.Part != nil {
-		for _, d := range c.Part.Full { // first, because each chunk is looked up once
+		for _, d := range c.Part.Full { // first, because each subtree is entered once
 			if err := c.disk(ctx, d, flagNeeded|flagSuspect); err != nil {
 				return err
 			}
@@ -146,10 +169,13 @@ func (c *scrubber) run(ctx context.Context) error {
 			return err
 		}
 		c.progress.Disks++
-		c.reportProgress()
+		c.report(Walking, c.progress.Disks, c.progress.DisksTotal)
 	}
 	for _, d := range c.State.Wanted {
 		c.roots[d.Root] = true
+	}
+	if err := c.flagOtherCopies(ctx); err != nil {
+		return err
 	}
 
 	if err := c.loadDeletionList(ctx); err != nil {
@@ -164,6 +190,12 @@ func (c *scrubber) run(ctx context.Context) error {
 	return c.packs(ctx)
 }
 
+func (c *scrubber) report(phase Phase, done, total int64) {
+	c.progress.Phase = phase
+	c.progress.Done, c.progress.Total = done, max(done, total)
+	c.reportProgress()
+}
+
 func (c *scrubber) reportProgress() {
 	if c.Progress != nil {
 		c.Progress(c.progress)
@@ -174,7 +206,8 @@ func (c *scrubber) reportProgress() {
 // copy still works.
 func (c *scrubber) segments(ctx context.Context) ([]repository.SegmentRef, error) {
 	var good []repository.SegmentRef
-	for _, ref := range c.State.Segments {
+	for i, ref := range c.State.Segments {
+		c.report(Indexing, int64(i), int64(len(c.State.Segments)))
 		key := c.Repository.Keys.Segment(ref.Epoch, ref.ID)
 		f, err := c.object(ctx, key, ref.Size, ref.ID)
 		if err != nil {
@@ -224,23 +257,22 @@ func (c *scrubber) object(ctx context.Context, key string, size int64, id digest
 func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error {
 	var missing int64
 	var example chunk.ID
-	lookUp := func(id chunk.ID) (bool, error) {
-		if fresh, err := c.known.AddNew(id, 0); err != nil || !fresh {
+	lookUp := func(ids []chunk.ID) error {
+		absent, err := c.flagPacks(ids, flags)
+		if len(absent) > 0 {
+			missing += int64(len(absent))
+			example = absent[0]
+		}
+		return errors.Join(err, ctx.Err())
+	}
+	enter := func(id chunk.ID) (bool, error) {
+		if _, entered, err := c.known.Get(id); entered || err != nil {
 			return false, err
 		}
-		loc, ok, err := c.view.Lookup(id)
-		if err != nil {
+		if err := lookUp([]chunk.ID{id}); err != nil { // if it is absent, the read that follows fails and is reported too
 			return false, err
 		}
-		if !ok {
-			missing = missing + 1
-			example = id
-			return true, nil // for a node, the read that follows fails and is reported too
-		}
-		if flags&flagSuspect != 0 {
-			return true, c.flagCopies(id, flags)
-		}
-		return true, c.flag(loc.In(), flags)
+		return true, c.known.Add(id, 0)
 	}
 
 	faults := 0
@@ -255,19 +287,19 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: "its manifest is not fully readable: " + err.Error()})
 	}
 
+	var ids []chunk.ID
 	leaf := func(l *manifest.Leaf) error {
+		c.reportProgress()
+		ids = ids[:0]
 		for _, e := range l.Entries {
-			if e.Hole() {
-				continue
-			}
-			if _, err := lookUp(e.ID); err != nil {
-				return err
+			if !e.Hole() {
+				ids = append(ids, e.ID)
 			}
 		}
-		return nil
+		return lookUp(ids)
 	}
 
-	visit := manifest.Visitor{Enter: lookUp, Leaf: leaf, Fault: fault}
+	visit := manifest.Visitor{Enter: enter, Leaf: leaf, Fault: fault}
 	if err := manifest.ReachDisk(ctx, trees{c.view, c}, d.Root, d.Table, visit); err != nil {
 		if err = fault(err); err != nil {
 			return fmt.Errorf("check disk %s: %w", d.Name, err)
@@ -314,22 +346,6 @@ func (t trees) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 		}
 	}
 	return b, fault
-}
-
-// flagCopies flags every pack that has a chunk, because a repair can change which of them readers get.
-func (c *scrubber) flagCopies(id chunk.ID, flags uint64) error {
-	var failed error
-	err := c.view.Places(id, func(p index.Pack) { failed = errors.Join(failed, c.flag(p, flags)) })
-	return errors.Join(err, failed)
-}
-
-func (c *scrubber) flag(p index.Pack, flags uint64) error {
-	packID := packKey(p)
-	v, _, err := c.needed.Get(packID)
-	if err != nil || v|flags == v {
-		return err
-	}
-	return c.needed.Add(packID, v|flags)
 }
 
 func failOnDamage(f Finding) error {

@@ -225,8 +225,14 @@ func moved(from, to *gallery.Repository) bool {
 		return false
 	}
 	a, b := from.Condemned, to.Condemned
-	return (a == nil) != (b == nil) || a != nil && a.Epoch != b.Epoch ||
-		slices.ContainsFunc(from.Segments, func(s gallery.Segment) bool { return !slices.Contains(to.Segments, s) })
+	if (a == nil) != (b == nil) || a != nil && a.Epoch != b.Epoch {
+		return true
+	}
+	live := make(map[gallery.Segment]bool, len(to.Segments))
+	for _, s := range to.Segments {
+		live[s] = true
+	}
+	return slices.ContainsFunc(from.Segments, func(s gallery.Segment) bool { return !live[s] })
 }
 
 // ended reports whether the garbage collection that was pending in v has finished, which deletes its list.
@@ -267,9 +273,21 @@ func (j *job) progress(p scrub.Progress) {
 	if j.onProgress != nil {
 		j.onProgress(p)
 	}
-	j.latest = v1.CheckProgress{Disks: p.Disks, Packs: p.Packs, PacksTotal: p.PacksTotal, Bytes: p.Bytes, BytesTotal: p.BytesTotal}
+	ended := p.Phase == scrub.Reading && p.Packs == p.PacksTotal && p.Packs != j.latest.Packs
+	j.latest = v1.CheckProgress{
+		Phase:      string(p.Phase),
+		Disks:      p.Disks,
+		DisksTotal: p.DisksTotal,
+		Packs:      p.Packs,
+		PacksTotal: p.PacksTotal,
+		Bytes:      p.Bytes,
+		BytesTotal: p.BytesTotal,
+	}
 	now := j.o.Clock.Now()
-	if now.Sub(j.lastReport) < progressInterval && p.Packs != p.PacksTotal {
+	if j.lastReport.IsZero() { // the first event would have no totals yet
+		j.lastReport = now
+	}
+	if now.Sub(j.lastReport) < progressInterval && !ended {
 		return
 	}
 	j.lastReport = now

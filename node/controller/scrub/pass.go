@@ -32,6 +32,12 @@ const (
 	firstScrubDelay   = time.Hour        // after a repository's first replica began
 )
 
+// The phases of a pass before and after those of package scrub.
+const (
+	reindexing = "Reindexing"
+	repairing  = "Repairing"
+)
+
 var (
 	errTimeUp = errors.New("the scrub pass has ended")
 	errYield  = errors.New("another task needs the repository")
@@ -107,6 +113,8 @@ func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.L
 		t.before = *got.Checked
 	}
 	defer func() { err = errors.Join(err, c.o.Claims.Release(k, t.claim, nil)) }()
+	t.shown = c.o.Claims.ShowProgress(ctx, k, t.claim)
+	defer t.shown.Stop()
 
 	rates := c.o.Scheduled
 	t.urgent = urgent(c.o.State.View().Repository(k))
@@ -134,6 +142,7 @@ type pass struct {
 	listedAt   time.Time // when existence and size of all objects had been checked
 	lastReport time.Time // of the cursor
 	cancel     context.CancelCauseFunc
+	shown      *schedule.Progress
 
 	urgent bool // it reads only packs that are reported or known to be damaged
 	more   bool // it stopped early, to release the lease
@@ -151,6 +160,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	t.checkYield = t.yieldError
 
 	if t.o.State.View().Repository(k).Unsure {
+		t.shown.Set(reindexing, 0, 0)
 		fast, err := c.repository(k, c.o.Requested) // pulls may fail until it is done
 		if err == nil {
 			err = newJob(c, k, fast, discardEvent).reindex(ctx, t.claim)
@@ -199,6 +209,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 // markAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs.
 func (t *pass) markAndRepair(ctx context.Context) error {
 	if t.broken {
+		t.shown.Set(repairing, 0, 0)
 		known := t.report(nil)
 		known.More = true
 		if err := t.commitReport(ctx, known, false); err != nil {
@@ -237,6 +248,7 @@ func transient(err error) bool {
 // handleProgress records progress, and cancels the pass if it must yield.
 func (t *pass) handleProgress(p scrub.Progress) {
 	t.read = p
+	t.shown.Set(string(p.Phase), p.Done, p.Total)
 	if err := t.yieldError(); err != nil {
 		t.cancel(err)
 	}

@@ -104,7 +104,7 @@ func (r *Repairer) Assess(ctx context.Context) (err error) {
 }
 
 // isWhole reports whether a view has all of a disk. Versions share most of their trees, so it skips the subtrees in
-// intact, and adds those of a whole disk.
+// intact. It adds those of a whole disk, and the whole leaves of any disk.
 func isWhole(ctx context.Context, view *repository.View, d *gallery.Disk, intact *idset.Set) (bool, error) {
 	var entered []chunk.ID
 	skip := func(node chunk.ID) (bool, error) {
@@ -114,7 +114,8 @@ func isWhole(ctx context.Context, view *repository.View, d *gallery.Disk, intact
 		}
 		return known, err
 	}
-	gaps, err := repository.Walk{Holder: view, Skip: skip}.Run(ctx, d.Root, d.Table)
+	wholeLeaf := func(node chunk.ID) error { return intact.Add(node, 0) }
+	gaps, err := repository.Walk{Holder: view, Skip: skip, WholeLeaf: wholeLeaf}.Run(ctx, d.Root, d.Table)
 	if err != nil || !gaps.Whole() {
 		return false, err
 	}

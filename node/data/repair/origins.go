@@ -3,11 +3,14 @@ package repair
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"loggia/blobstore"
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/transfer/chunk"
+	"loggia/transfer/idset"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 )
@@ -69,22 +72,30 @@ func (n *round) eachUnindexed(ctx context.Context, kind pack.Kind, use func(inde
 	return nil
 }
 
-func (n *round) listUnindexed(ctx context.Context, kind pack.Kind) (packs []index.Pack, _ error) {
-	indexed := map[index.Pack]bool{}
+func (n *round) listUnindexed(ctx context.Context, kind pack.Kind) (packs []index.Pack, err error) {
+	indexed := idset.New(n.o.TempDir, idsInMemory)
+	defer func() { err = errors.Join(err, indexed.Close()) }()
+	key := func(p index.Pack) digest.Digest { return digest.Of(fmt.Append(nil, p.Epoch, p.ID, p.Size)) }
 	if err := n.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
-		indexed[p] = true
-		return nil
+		if p.Kind != kind {
+			return nil
+		}
+		return indexed.Add(key(p), 0)
 	}); err != nil {
 		return nil, err
 	}
 	repo, newest := n.o.Repository, n.o.State.View().Index()
-	err := repo.Store.List(ctx, repo.Keys.Prefix()+string(kind)+"/", "", func(i blobstore.Info) error {
+	err = repo.Store.List(ctx, repo.Keys.Prefix()+string(kind)+"/", "", func(i blobstore.Info) error {
 		o, err := repo.Keys.Parse(i.Key)
+		if err != nil || o.Epoch > newest {
+			return nil
+		}
 		p := index.Pack{Kind: kind, Epoch: o.Epoch, ID: o.ID, Size: i.Size}
-		if err == nil && !indexed[p] && o.Epoch <= newest {
+		_, known, err := indexed.Get(key(p))
+		if !known {
 			packs = append(packs, p)
 		}
-		return nil
+		return err
 	})
 	return packs, err
 }

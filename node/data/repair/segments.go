@@ -14,14 +14,16 @@ import (
 
 // rewrite removes the unreadable live segments. It replaces those that list a pack in drop, or exist only in the cache.
 func (r *Repairer) rewrite(ctx context.Context, drop map[index.Pack]bool) error {
+	clean := map[repository.SegmentRef]bool{} // segments that list no pack in drop
+
 	for { // each command can change only a limited number of segments
-		if changed, err := r.rewriteSome(ctx, drop); !changed || err != nil {
+		if changed, err := r.rewriteSome(ctx, drop, clean); !changed || err != nil {
 			return err
 		}
 	}
 }
 
-func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool) (changed bool, err error) {
+func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool, clean map[repository.SegmentRef]bool) (bool, error) {
 	const limit = command.MaxSegmentChange / 2
 	good, unreadable := r.splitSegments(ctx, r.row())
 	view, err := r.o.Repository.Open(ctx, good)
@@ -30,18 +32,20 @@ func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool) (c
 	}
 	defer view.Close()
 
-	listsDropped := map[int]bool{}
-	if err := view.Packs(func(i int, p index.Pack, _ *pack.Directory) error {
-		listsDropped[i] = listsDropped[i] || drop[p]
-		return nil
-	}); err != nil {
-		return false, err
-	}
-
 	var which []int
-	for i, ref := range good {
-		key := r.o.Repository.Keys.Segment(ref.Epoch, ref.ID)
-		if (listsDropped[i] || r.damage.Segments[key]) && len(which) < limit {
+	for i := 0; i < len(good) && len(which) < limit; i++ {
+		ref := good[i]
+		listsDropped := false
+		if len(drop) > 0 && !clean[ref] {
+			if err := view.SegmentPacks(i, func(p index.Pack, _ *pack.Directory) error {
+				listsDropped = listsDropped || drop[p]
+				return nil
+			}); err != nil {
+				return false, err
+			}
+			clean[ref] = !listsDropped
+		}
+		if key := r.o.Repository.Keys.Segment(ref.Epoch, ref.ID); listsDropped || r.damage.Segments[key] {
 			which = append(which, i)
 			delete(r.damage.Segments, key)
 		}
@@ -65,7 +69,11 @@ func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool) (c
 
 // splitSegments returns the live segments that can be opened, and the ids of the missing or damaged ones.
 func (r *Repairer) splitSegments(ctx context.Context, row *gallery.Repository) (good []repository.SegmentRef, unreadable []digest.Digest) {
-	for _, ref := range stores.Refs(row.Segments) {
+	all := stores.Refs(row.Segments)
+	if v, err := r.o.Repository.Open(ctx, all); err == nil && v.Close() == nil {
+		return all, nil
+	}
+	for _, ref := range all {
 		v, err := r.o.Repository.Open(ctx, []repository.SegmentRef{ref})
 		if err == nil {
 			err = v.Close()

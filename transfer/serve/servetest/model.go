@@ -37,19 +37,20 @@ func NewModel(name uint32, n int) Model {
 func (m Model) Refs() []chunk.Ref {
 	refs := make([]chunk.Ref, len(m))
 	for i := range m {
-		refs[i] = chunk.Ref{ID: digest.Of(m[i : i+1].bytes()), Length: modelChunk}
+		refs[i] = chunk.Ref{ID: digest.Of(m[i : i+1].Bytes()), Length: modelChunk}
 	}
 	return refs
 }
 
-func (m Model) bytes() (b []byte) {
+// Bytes returns the content of the chunks.
+func (m Model) Bytes() (b []byte) {
 	for _, n := range m {
 		b = append(binary.BigEndian.AppendUint64(b, n), make([]byte, modelChunk-8)...)
 	}
 	return b
 }
 
-// WriteModel stores a model without a frame table, and makes its segments live. It leaves out the chunks that known has.
+// WriteModel stores a model, and makes its segments live. It leaves out the chunks that known has.
 // known may be nil.
 func (g *Region) WriteModel(m Model, known *repository.View) intake.Result {
 	g.t.Helper()
@@ -61,6 +62,7 @@ func (g *Region) WriteModel(m Model, known *repository.View) intake.Result {
 
 	refs := m.Refs()
 	var fresh Model
+	var leaves []*manifest.Leaf
 	for first := 0; first < len(m); first += modelSpan {
 		var leaf manifest.Leaf
 		span := refs[first:min(len(m), first+modelSpan)]
@@ -77,20 +79,40 @@ func (g *Region) WriteModel(m Model, known *repository.View) intake.Result {
 		}
 		_, err := tree.AddLeaf(ctx, int64(first/modelSpan), &leaf)
 		g.must(err)
+		leaves = append(leaves, &leaf)
 	}
 	root, err := tree.Finish(ctx)
 	g.must(err)
 
 	for first := 0; first < len(fresh); first += ModelFrame {
 		some := fresh[first:min(len(fresh), first+ModelFrame)]
-		stored, h, err := frame.Encode(nil, some.bytes(), nil)
+		stored, h, err := frame.Encode(nil, some.Bytes(), nil)
 		g.must(err)
 		g.must(w.Add(ctx, pack.Data, 0, stored, frame.ID(stored), h.Plain, some.Refs()))
 		if (first+ModelFrame)%modelPack == 0 {
 			g.must(w.Flush(ctx))
 		}
 	}
-	result := intake.Result{Root: root.ID(), Size: size}
+	g.must(w.Flush(ctx))
+	result := intake.Result{Root: root.ID(), Table: g.writeTable(w, root, leaves), Size: size}
 	g.Finish(w, result)
 	return result
+}
+
+func (g *Region) writeTable(w *repository.Writer, root manifest.Root, leaves []*manifest.Leaf) chunk.ID {
+	ctx, builder := context.Background(), manifest.NewTableBuilder(root, w.PutNode)
+	for span, leaf := range leaves {
+		frames, err := manifest.NewTableLeaf(leaf, func(ref chunk.Ref) (manifest.Frame, error) {
+			loc, _, err := w.Lookup(ref.ID)
+			g.must(err)
+			refs, err := loc.Chunks()
+			return manifest.Frame{ID: loc.FrameID, Stored: loc.FrameStored, Chunks: refs}, err
+		})
+		g.must(err)
+		_, err = builder.AddLeaf(ctx, int64(span), leaf, frames)
+		g.must(err)
+	}
+	table, err := builder.Finish(ctx)
+	g.must(err)
+	return table.ID()
 }
