@@ -240,3 +240,21 @@ func TestListResumesAfterFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestLongListingSurvivesAFailureOnEveryPage(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		o := Default()
+		o.Unavailable.Attempts = 2
+		s := New(faults.New(memory.New(nil, 0), faults.Rule{Op: faults.List, After: listPage, Count: 3, Err: blobstore.ErrUnavailable}), o)
+		const keys = 3*listPage + 1
+		for i := range keys {
+			if err := s.Put(t.Context(), fmt.Sprint("k", i), nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		listed := 0
+		if err := s.List(t.Context(), "k", "", func(blobstore.Info) error { listed++; return nil }); err != nil || listed != keys {
+			t.Errorf("listed %d of %d keys: %v", listed, keys, err)
+		}
+	})
+}

@@ -53,21 +53,29 @@ func (s *Store) Capacity(ctx context.Context) (c blobstore.Capacity, err error) 
 	return c, err
 }
 
+// listPage is how many keys earn a listing a new retry budget. A large store takes thousands of requests to list.
+const listPage = 1000
+
 // List implements blobstore.Store. A failed listing resumes after the last key passed to fn. Errors from fn are not
 // retried.
 func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
 	b := s.o.budget("list", prefix)
 	for {
 		var stopped error
+		listed := 0
 		err := s.next.List(ctx, prefix, after, func(i blobstore.Info) error {
 			stopped = fn(i)
 			if stopped == nil {
 				after = i.Key
+				listed++
 			}
 			return stopped
 		})
 		if err == nil || stopped != nil {
 			return err
+		}
+		if listed >= listPage {
+			b = s.o.budget("list", prefix)
 		}
 		if err := b.again(ctx, "list", err); err != nil {
 			return err

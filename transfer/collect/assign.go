@@ -90,6 +90,12 @@ type assigner struct {
 
 // assign replaces r.assigned with an assignment for the current marks.
 func (r *Run) assign(ctx context.Context) error {
+	if old := r.assigned; old != nil { // free its filter before the next is built
+		r.assigned = nil
+		if err := old.close(); err != nil {
+			return err
+		}
+	}
 	a := &assigner{run: r, refs: r.marks.view.Refs(), assignment: &assignment{
 		packs:     idset.New(r.TempDir, 1<<16),
 		dead:      map[repository.Object]*dead{},
@@ -100,11 +106,7 @@ func (r *Run) assign(ctx context.Context) error {
 	if err := a.build(ctx); err != nil {
 		return fmt.Errorf("assign chunks: %w", errors.Join(err, a.close()))
 	}
-	old := r.assigned
 	r.assigned = a.assignment
-	if old != nil {
-		return old.close()
-	}
 	return nil
 }
 
