@@ -209,29 +209,23 @@ func (c *chunks) markFailed(in *repo, err error) error {
 
 // readFrom tries each pack that one part of a repository's index has for a chunk. It returns nil if none has it intact.
 func (c *chunks) readFrom(ctx context.Context, in *repo, part int, id chunk.ID) ([]byte, error) {
-	segments, err := in.parts[part]()
+	view, err := in.parts[part]()
 	if err != nil {
 		return nil, err
 	}
 	tried := map[index.Pack]bool{}
-	for _, segment := range segments {
-		untried := segment.Without(func(p index.Pack) bool { return tried[p] })
-		for {
-			loc, found, err := untried.Lookup(id)
-			if err != nil {
-				return nil, err
-			}
-			if !found {
-				break
-			}
-			data, err := c.readFrame(ctx, in, loc, id)
-			if data != nil || err != nil {
-				return data, err
-			}
-			tried[loc.In()] = true
+	untried := view.Without(func(p index.Pack) bool { return tried[p] })
+	for {
+		loc, found, err := untried.Lookup(id)
+		if err != nil || !found {
+			return nil, err
 		}
+		data, err := c.readFrame(ctx, in, loc, id)
+		if data != nil || err != nil {
+			return data, err
+		}
+		tried[loc.In()] = true
 	}
-	return nil, nil
 }
 
 // readFrame caches the intact chunks of a frame, and returns the wanted one if it is among them.

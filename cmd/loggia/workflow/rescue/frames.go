@@ -3,7 +3,6 @@ package rescue
 import (
 	"bytes"
 	"context"
-	"slices"
 
 	"loggia/transfer/bundle"
 	"loggia/transfer/chunk"
@@ -104,20 +103,16 @@ func (c *chunks) readFrames(ctx context.Context, ids []chunk.ID, fn useFrame) er
 
 // locate returns the location of each chunk that the repository's segments list. absent has the remaining chunks.
 func (r *repo) locate(ids []chunk.ID) (locs []index.Location, absent []chunk.ID) {
-	segments, err := r.parts[0]()
+	view, err := r.parts[0]()
 	if err != nil {
 		return nil, ids
 	}
-	absent = slices.Clone(ids)
-	for _, segment := range segments {
-		absent = slices.DeleteFunc(absent, func(id chunk.ID) bool {
-			loc, found, err := segment.Lookup(id)
-			if err != nil || !found || loc.FrameStored > maxStoredFrame {
-				return false
-			}
+	for _, id := range ids {
+		if loc, found, err := view.Lookup(id); err == nil && found && loc.FrameStored <= maxStoredFrame {
 			locs = append(locs, loc)
-			return true
-		})
+		} else {
+			absent = append(absent, id)
+		}
 	}
 	return locs, absent
 }

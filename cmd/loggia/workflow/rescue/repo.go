@@ -34,8 +34,8 @@ type repo struct {
 
 	reader  *repository.Repository // nil until a disk of the domain is opened
 	indexed *idset.Set             // the packs that a part lists
-	parts   [2]func() ([]*index.Segment, error)
-	opened  []*index.Segment
+	parts   [2]func() (*repository.View, error)
+	opened  []*repository.View
 	denied  atomic.Pointer[error] // of a pack that the store refuses to deliver, and that may hold any chunk
 }
 
@@ -125,14 +125,14 @@ func (r *repo) open(ctx context.Context, o repository.Options) (err error) {
 		return err
 	}
 	r.indexed = idset.New(o.Cache, 0)
-	r.parts[0] = sync.OnceValues(func() ([]*index.Segment, error) { return r.build(ctx, r.eachListedPack) })
-	r.parts[1] = sync.OnceValues(func() ([]*index.Segment, error) { return r.build(ctx, r.eachOtherPack) })
+	r.parts[0] = sync.OnceValues(func() (*repository.View, error) { return r.build(ctx, r.eachListedPack) })
+	r.parts[1] = sync.OnceValues(func() (*repository.View, error) { return r.build(ctx, r.eachOtherPack) })
 	return nil
 }
 
 func (r *repo) close() {
-	for _, s := range r.opened {
-		_ = s.Close() // it was only read
+	for _, view := range r.opened {
+		_ = view.Close() // it was only read
 	}
 	if r.indexed != nil {
 		_ = r.indexed.Close()
@@ -152,7 +152,7 @@ func (r *repo) noteDenial(ctx context.Context, err error) bool {
 type addPack func(index.Pack, *pack.Directory) error
 
 // build indexes the packs that a walk finds. The parts are built one after the other.
-func (r *repo) build(ctx context.Context, walk func(context.Context, addPack) error) ([]*index.Segment, error) {
+func (r *repo) build(ctx context.Context, walk func(context.Context, addPack) error) (*repository.View, error) {
 	var mu sync.Mutex
 	w := index.NewWriter(r.reader.Cache, index.MaxSegment)
 	defer w.Abort()
@@ -175,15 +175,16 @@ func (r *repo) build(ctx context.Context, walk func(context.Context, addPack) er
 		return nil, err
 	}
 
-	first := len(r.opened)
-	for _, f := range files {
-		s, err := index.OpenFile(f.Path)
-		if err != nil {
-			return nil, err
-		}
-		r.opened = append(r.opened, s)
+	refs := make([]repository.SegmentRef, len(files))
+	for i, f := range files {
+		refs[i] = repository.SegmentRef{ID: f.ID, Size: f.Size, Chunks: int64(f.Chunks)}
 	}
-	return r.opened[first:], nil
+	view, err := r.reader.Open(ctx, refs) // it finds the files in its cache
+	if err != nil {
+		return nil, err
+	}
+	r.opened = append(r.opened, view)
+	return view, nil
 }
 
 // packID tells apart the copies of a pack that different leases have written.
