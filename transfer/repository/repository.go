@@ -97,8 +97,10 @@ type Repository struct {
 
 // local is the state of the cache directory.
 type local struct {
-	index  *localindex.Index
-	limits *IndexLimits
+	index   *localindex.Index
+	limits  *IndexLimits
+	refused atomic.Int64 // bytes for which there was no room
+	tidying sync.Mutex   // held by a Tidy that may merge medium segments
 
 	mu      sync.Mutex
 	writers map[string]bool // directories of open Writers
@@ -119,7 +121,7 @@ func New(o Options) (*Repository, error) {
 	}
 	limits := o.Indexes
 	if limits == nil {
-		limits = NewIndexLimits(0)
+		limits = NewIndexLimits(IndexOptions{})
 	}
 	r := &Repository{Options: o, local: &local{limits: limits, writers: make(map[string]bool)}}
 	r.local.index = localindex.New(o.Cache, limits.shared, r.fetchObserved)

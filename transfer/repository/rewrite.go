@@ -36,15 +36,9 @@ func (w *Writer) uploadedSegments() []SegmentRef {
 }
 
 // Rewrite merges the Writer's segments with the live segments of v whose indexes in v.Refs are given in which. It omits
-// the packs for which keep returns false. It returns the segments to add to and remove from the cluster state. Call it
-// after Segment.
+// the packs for which keep returns false. It returns the segments to add to and remove from the cluster state. The new
+// ones have up to index.MaxSegment bytes. Call it after Segment.
 func (w *Writer) Rewrite(ctx context.Context, v *View, which []int,
-	keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
-	return w.rewrite(ctx, v, which, index.DefaultSegment, keep)
-}
-
-// rewrite is Rewrite for segments of up to limit bytes.
-func (w *Writer) rewrite(ctx context.Context, v *View, which []int, limit int64,
 	keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
 	if err := w.indexing.Acquire(ctx, 1); err != nil {
 		return nil, nil, err
@@ -58,7 +52,7 @@ func (w *Writer) rewrite(ctx context.Context, v *View, which []int, limit int64,
 		all = append(all, v.refs[i])
 		remove = append(remove, v.refs[i].ID)
 	}
-	merged, err := w.mergeSegments(all, limit, keep)
+	merged, err := w.mergeSegments(all, index.MaxSegment, keep)
 	if err != nil {
 		return nil, nil, err
 	}

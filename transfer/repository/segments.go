@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/transfer/index"
@@ -36,22 +34,41 @@ var (
 
 // IndexLimits bounds the open files, memory and disk space of the local indexes that share it.
 type IndexLimits struct {
-	shared *localindex.Shared
-	// largeMerge is held while segments above index.DefaultSegment are written. They do not fit into a buffer pool.
-	largeMerge *semaphore.Weighted
+	shared      *localindex.Shared
+	largeUpload chan struct{} // held while a segment above index.DefaultSegment is in memory
 }
 
-// NewIndexLimits returns limits that leave reserve bytes of the cache's file system free, but at most 5% of it.
-func NewIndexLimits(reserve int64) *IndexLimits {
-	return &IndexLimits{shared: localindex.NewShared(reserve), largeMerge: semaphore.NewWeighted(1)}
+// IndexOptions configures IndexLimits.
+type IndexOptions struct {
+	// Reserve is how many bytes of the cache's file system stay free, but at most 5% of it.
+	Reserve int64
+	// AlwaysRuns gives even the smallest index a lookup table, so that tests reach it with little data.
+	AlwaysRuns bool
 }
 
-// IndexErr returns why the local lookup table could not be written, or nil. Lookups are then slower, but correct.
-func (r *Repository) IndexErr() error { return r.local.index.Err() }
+// NewIndexLimits returns limits for the repositories of one process.
+func NewIndexLimits(o IndexOptions) *IndexLimits {
+	return &IndexLimits{shared: localindex.NewShared(o.Reserve, o.AlwaysRuns), largeUpload: make(chan struct{}, 1)}
+}
+
+// IndexErr returns why the cache cannot be written, or nil. That is ErrIndexSpace while it has no room for the segment
+// that it last refused. If only the lookup table cannot be written, lookups are slower, but correct.
+func (r *Repository) IndexErr() error {
+	if n := r.local.refused.Load(); n > 0 {
+		done, err := r.allocate(n)
+		if err != nil {
+			return err
+		}
+		done()
+		r.local.refused.CompareAndSwap(n, 0)
+	}
+	return r.local.index.Err()
+}
 
 // allocate returns ErrIndexSpace unless the cache has room for n more bytes. Call done when they are written.
 func (r *Repository) allocate(n int64) (done func(), err error) {
 	if done, err = r.local.limits.shared.Allocate(r.Cache, n); err != nil {
+		r.local.refused.Store(n)
 		return nil, fmt.Errorf("%w: %w", blobstore.ErrUnavailable, err)
 	}
 	return done, nil

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"loggia/internal/digest"
+	"loggia/transfer/index"
 )
 
 func refs(sizes ...int64) []SegmentRef {
@@ -26,7 +27,7 @@ func TestPickSelectsSimilarSizes(t *testing.T) {
 		{"equals", refs(10), refs(10, 10, 10), 3},
 		{"much larger ones stay", refs(10), refs(10, 1000), 1},
 		{"a growing row", refs(10), refs(20, 50, 120, 5000), 3},
-		{"large ones stay for ever", refs(8 << 20), refs(9<<20, 10<<20), 0},
+		{"medium ones are not picked", refs(8 << 20), refs(9<<20, 10<<20), 0},
 	} {
 		if got := pickToMerge(tc.own, tc.live); len(got) != tc.want {
 			t.Errorf("%s: picked %v of %v, want %d", tc.name, got, tc.live, tc.want)
@@ -85,5 +86,64 @@ func TestPickKeepsSegmentsFew(t *testing.T) {
 	}
 	if len(live) > 40 || merged > 5000*100*20 {
 		t.Fatalf("%d live segments after 5000 publishes, each byte merged %d times", len(live), merged/(5000*100))
+	}
+}
+
+// commit returns the live segments after a Writer with own has committed, and the bytes that it has merged.
+func commit(t *testing.T, own, live []SegmentRef) (after []SegmentRef, merged int64) {
+	picked, worthwhile := planMerge(own, live, true)
+	if !worthwhile {
+		return slices.Concat(live, own), 0
+	}
+	if len(picked) > maxTidySegments {
+		t.Fatalf("%d segments do not fit into a command", len(picked))
+	}
+	merged = totalSize(own)
+	for i, s := range live {
+		if slices.Contains(picked, i) {
+			merged += s.Size
+		} else {
+			after = append(after, s)
+		}
+	}
+	for left := merged; left > 0; left -= index.MaxSegment {
+		after = append(after, SegmentRef{Size: min(left, index.MaxSegment)})
+	}
+	return after, merged
+}
+
+func TestMergesFillSegments(t *testing.T) {
+	for _, size := range []int64{3 << 20, 9 << 20, 16 << 20} {
+		var live []SegmentRef
+		var total, merged int64
+		for total < 8<<30 { // the index of 4.5 TB
+			after, n := commit(t, refs(size), live)
+			live, merged, total = after, merged+n, total+size
+		}
+		if len(live) > manySegments+8 || merged > 4*total {
+			t.Errorf("publishes of %d bytes leave %d segments, and merge each byte %d times", size, len(live), merged/total)
+		}
+	}
+}
+
+// Earlier releases stop merging at 8 to 16 MiB, and accept no more than formerLimit segments.
+func TestRepositoryAtTheFormerLimitRecovers(t *testing.T) {
+	for _, size := range []int64{9 << 20, 16 << 20} {
+		for _, own := range [][]SegmentRef{refs(100), refs(9 << 20), slices.Repeat(refs(16<<20), 100)} {
+			live := slices.Repeat(refs(size), formerLimit)
+			for range 12 {
+				after, _ := commit(t, own, live)
+				if len(after) > formerLimit || len(live) > crowded && len(after) >= len(live) {
+					t.Fatalf("a commit of %d bytes takes %d segments of %d bytes to %d", totalSize(own), len(live), size, len(after))
+				}
+				live = after
+			}
+		}
+	}
+}
+
+func TestSmallPublishLeavesMediumSegments(t *testing.T) {
+	if _, merged := commit(t, refs(4<<20), refs(4<<20, 4<<20, 4<<20, 9<<20, 9<<20, 9<<20, 9<<20)); merged != 16<<20 {
+		t.Errorf("it merges %d bytes", merged)
 	}
 }

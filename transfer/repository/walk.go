@@ -24,13 +24,38 @@ func (v *View) locateAll(ids []chunk.ID, found func(i int, loc index.Location) e
 }
 
 func (w *Writer) locateAll(ids []chunk.ID, found func(i int, loc index.Location) error) error {
+	var others []chunk.ID
+	var at []int
 	for i, id := range ids {
-		loc, ok, err := w.Lookup(id)
-		if err == nil && !ok {
-			ok, err = w.HasOwn(id)
-		}
+		loc, ok, err := w.own(id)
 		if err == nil && ok {
 			err = found(i, loc)
+		}
+		if err != nil {
+			return err
+		}
+		if !ok {
+			others = append(others, id)
+			at = append(at, i)
+		}
+	}
+
+	inView := make([]bool, len(others))
+	if w.opts.View != nil {
+		if err := w.opts.View.LookupAll(others, func(i int, loc index.Location) error {
+			inView[i] = true
+			return found(at[i], loc)
+		}); err != nil {
+			return err
+		}
+	}
+	for i, id := range others {
+		if inView[i] {
+			continue
+		}
+		pending, err := w.HasOwn(id)
+		if err == nil && pending {
+			err = found(at[i], index.Location{})
 		}
 		if err != nil {
 			return err

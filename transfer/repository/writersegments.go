@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"loggia/transfer/index"
 	"loggia/transfer/internal/localindex"
@@ -11,6 +12,9 @@ import (
 
 // mergeAt is the number of small segments above which a Writer merges its own. Every checkpoint adds one.
 const mergeAt = 8
+
+// largeUploadWait is how long the upload of a large segment waits for that of another.
+const largeUploadWait = 30 * time.Second
 
 // recordBytes estimates the bytes of a segment for each chunk.
 const recordBytes = 48
@@ -72,7 +76,7 @@ func (w *Writer) mergeLocal() (replaced []SegmentRef, err error) {
 func (w *Writer) small() []SegmentRef {
 	var small []SegmentRef
 	for _, s := range w.uploaded {
-		if s.Size < index.DefaultSegment/2 {
+		if s.Size < smallSegment {
 			small = append(small, s)
 		}
 	}
@@ -174,7 +178,6 @@ func (w *Writer) uploadLocal(ctx context.Context, replaced []SegmentRef) error {
 func (w *Writer) uploadSegments(ctx context.Context, refs []SegmentRef) error {
 	list := w.repo.list(refs)
 	defer list.Close()
-	var large []byte // see IndexLimits.largeMerge
 	for i, ref := range refs {
 		s, err := list.Segment(i)
 		if err != nil {
@@ -183,8 +186,7 @@ func (w *Writer) uploadSegments(ctx context.Context, refs []SegmentRef) error {
 		if ref.Size <= index.DefaultSegment {
 			err = w.uploadFromPool(ctx, ref, s)
 		} else {
-			large = slices.Grow(large, int(ref.Size))
-			err = w.uploadSegment(ref, s, large[:ref.Size])
+			err = w.uploadLarge(ctx, ref, s)
 		}
 		if err != nil {
 			return err
@@ -201,6 +203,20 @@ func (w *Writer) uploadFromPool(ctx context.Context, ref SegmentRef, s *index.Se
 	}
 	defer buf.Release()
 	return w.uploadSegment(ref, s, buf.Bytes())
+}
+
+// uploadLarge uploads a segment that does not fit into a buffer pool. A process does that for one at a time, unless a
+// slow store keeps the others waiting.
+func (w *Writer) uploadLarge(ctx context.Context, ref SegmentRef, s *index.Segment) error {
+	slot := w.repo.local.limits.largeUpload
+	select {
+	case slot <- struct{}{}:
+		defer func() { <-slot }()
+	case <-time.After(largeUploadWait):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return w.uploadSegment(ref, s, make([]byte, ref.Size))
 }
 
 func (w *Writer) uploadSegment(ref SegmentRef, s *index.Segment, buf []byte) error {

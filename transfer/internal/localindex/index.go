@@ -65,7 +65,7 @@ type Index struct {
 
 // New returns the index in a directory. It reads nothing yet.
 func New(dir string, shared *Shared, fetch Fetch) *Index {
-	return &Index{dir: dir, shared: shared, fetch: fetch, policy: defaultPolicy, segments: map[digest.Digest]*segment{}}
+	return &Index{dir: dir, shared: shared, fetch: fetch, policy: shared.policy, segments: map[digest.Digest]*segment{}}
 }
 
 // Path returns the name of a segment's file.

@@ -18,6 +18,7 @@ var ErrNoSpace = errors.New("the disk of the index cache is nearly full")
 
 // Shared holds the limits that the indexes of a process share. It is safe for concurrent use.
 type Shared struct {
+	policy   policy
 	reserve  int64
 	spaceOf  func(dir string) (hostfs.Space, error)
 	building chan struct{} // held while a run is sorted in memory
@@ -29,8 +30,13 @@ type Shared struct {
 }
 
 // NewShared returns limits under which the indexes leave reserve bytes of their file system free, but at most 5% of it.
-func NewShared(reserve int64) *Shared {
-	return &Shared{reserve: reserve, spaceOf: hostfs.SpaceOf, building: make(chan struct{}, 1), maxOpen: maxOpenFiles}
+// With alwaysRuns, they cover every segment with a run.
+func NewShared(reserve int64, alwaysRuns bool) *Shared {
+	h := &Shared{policy: defaultPolicy, reserve: reserve, spaceOf: hostfs.SpaceOf, building: make(chan struct{}, 1), maxOpen: maxOpenFiles}
+	if alwaysRuns {
+		h.policy.maxLarge, h.policy.maxSmall = 0, 0
+	}
+	return h
 }
 
 // Allocate returns ErrNoSpace unless dir has room for n more bytes. Call done when they are written.

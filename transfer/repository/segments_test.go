@@ -1,0 +1,128 @@
+package repository
+
+import (
+	"encoding/binary"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+
+	"loggia/blobstore"
+	"loggia/internal/digest"
+	"loggia/testing/harness/bubble"
+	"loggia/transfer/buffer"
+	"loggia/transfer/chunk"
+	"loggia/transfer/index"
+	"loggia/transfer/pack"
+)
+
+type observedKeys []string
+
+func (o *observedKeys) ReadFailed(key string, _ int64, _ error) { *o = append(*o, key) }
+
+// A view that verifies on demand replaces a corrupt file. If it cannot, that is no finding until the next view opens.
+func TestCorruptSegmentBehindARun(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		w, frames := g.writer(t, 1, nil), g.frames(t, 3, 3, 100)
+		for _, m := range frames {
+			m.add(t, w, pack.Data)
+		}
+		refs, err := w.Segment(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var observed observedKeys
+		restart := func() (*View, error) {
+			o := g.repo.Options
+			o.Indexes, o.Observer = NewIndexLimits(IndexOptions{AlwaysRuns: true}), &observed
+			r, err := New(o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			v, err := r.Prepare(refs).Open(t.Context())
+			if err == nil {
+				t.Cleanup(func() { v.Close() })
+			}
+			synctest.Wait()
+			return v, err
+		}
+		key := g.repo.Keys.Segment(refs[0].Epoch, refs[0].ID)
+		bad := flip(mustRead(t, g, key), 200)
+		corruptCache := func() *View {
+			if err := os.WriteFile(g.repo.segmentPath(refs[0].ID), bad, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			v, err := restart()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return v
+		}
+		if _, err := restart(); err != nil {
+			t.Fatal(err)
+		}
+		assertContains(t, corruptCache(), frames)
+
+		if err := g.store.Store.Put(t.Context(), key, bad); err != nil {
+			t.Fatal(err)
+		}
+		v := corruptCache()
+		_, err = v.ReadChunk(t.Context(), frames[0].refs[0].ID)
+		if !errors.Is(err, blobstore.ErrUnavailable) || Unreadable(err) || v.ObjectFault(t.Context(), err) || !v.Stale() {
+			t.Errorf("the lookup gives %v; stale: %v", err, v.Stale())
+		}
+		if len(observed) != 1 || observed[0] != key {
+			t.Errorf("the observer saw %v", observed)
+		}
+		if _, err := v.Prepare(refs).Open(t.Context()); !errors.Is(err, ErrDamaged) {
+			t.Errorf("the next view gives %v", err)
+		}
+	})
+}
+
+// A merged segment may be larger than the Writer's whole pool.
+func TestRewriteFillsLargeSegments(t *testing.T) {
+	g := newRig(t)
+	w, err := g.repo.NewWriter(t.Context(), WriterOptions{Epoch: 2, Pool: buffer.New(index.DefaultSegment)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	var last chunk.ID
+	for n := range uint64(100) {
+		dir := &pack.Directory{Kind: pack.Data, Frames: []pack.Frame{{Stored: 4000, Plain: 4000}}}
+		for range 4000 {
+			binary.BigEndian.PutUint64(last[:], g.r.Uint64())
+			dir.Frames[0].Chunks = append(dir.Frames[0].Chunks, chunk.Ref{ID: last, Length: 1})
+		}
+		if err := w.AdoptPack(index.Pack{Kind: pack.Data, Epoch: 1, ID: digest.Digest{byte(n)}, Size: 1 << 20}, dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := w.Segment(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	add, _, err := w.Rewrite(t.Context(), open(t, g.repo, nil), nil, nil)
+	if err != nil || len(add) != 1 || add[0].Size <= index.DefaultSegment {
+		t.Fatalf("%+v, %v", add, err)
+	}
+	o := g.repo.Options
+	o.Cache = t.TempDir()
+	other, err := New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if ok, err := open(t, other, add).Has(last); !ok || err != nil {
+		t.Errorf("another node finds the last chunk: %v, %v", ok, err)
+	}
+
+	w.Close()
+	if err := g.repo.Prune(add); err != nil {
+		t.Fatal(err)
+	}
+	if left, _ := filepath.Glob(filepath.Join(g.repo.Cache, "[0-9a-f.]*")); len(left) != 1 {
+		t.Errorf("the cache has %v", left)
+	}
+}
