@@ -10,6 +10,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/compose"
 	"loggia/gallery"
+	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
 	"loggia/transfer/repository"
 )
@@ -126,7 +127,8 @@ func (s *replicaSet) attempt(ctx context.Context, candidates []candidate, d dema
 		err = read(ctx, local)
 		local.release()
 	}
-	storeFailed := ctx.Err() == nil && (errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrForbidden))
+	ofStore := errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrForbidden)
+	storeFailed := ctx.Err() == nil && ofStore && !stores.IsIndexError(err)
 	r.countRead(a.row, a.end(storeFailed), 0)
 	if err != nil && !errors.As(err, new(writeError)) && errors.Is(context.Cause(ctx), errStalled) {
 		err = errStalled

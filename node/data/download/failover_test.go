@@ -3,6 +3,7 @@ package download
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -217,5 +218,22 @@ func TestCacheIsBounded(t *testing.T) {
 	defer c.mu.Unlock()
 	if len(c.entries) != 3 || c.entries[frameKey{frame: [32]byte{9}}] == nil {
 		t.Errorf("%d entries, want the newest 3", len(c.entries))
+	}
+}
+
+// A read that no other node can serve waits a while for the index, and then tells the client to come back.
+func TestReadWhileTheIndexLoads(t *testing.T) {
+	for delay, want := range map[time.Duration]error{indexTimeout / 2: nil, time.Hour: stores.ErrIndexLoading} {
+		bubble.Test(t, func(t *testing.T) {
+			z := newZones(t, 0)
+			v := z.reader.o.State.View()
+			v.Repository(v.ReplicasOfDisk(z.other.ID)[0].Repository()).Segments[0].Size = 200 << 20
+			z.stores[0].delay.Store(int64(delay))
+			time.AfterFunc(time.Second, func() { z.stores[0].delay.Store(0) })
+			began := time.Now()
+			if err := z.read(t.Context(), z.other, ""); !errors.Is(err, want) || time.Since(began) > 2*indexTimeout {
+				t.Errorf("with a delay of %v: %v after %v", delay, err, time.Since(began))
+			}
+		})
 	}
 }

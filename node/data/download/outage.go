@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/failure"
+	"loggia/node/data/stores"
 )
 
 const (
@@ -19,6 +20,8 @@ const (
 	// fallbackPause is how long the node stops requesting a disk from other regions after they failed to supply it.
 	// Without the pause, each unreachable region would delay every error response by fallbackStall.
 	fallbackPause = 10 * time.Second
+	// indexTimeout is how long a read that no other node can serve waits while this one loads an index.
+	indexTimeout = 20 * time.Second
 )
 
 var (
@@ -51,14 +54,25 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 	if remote := s.withOtherNodes(ctx, row, read); !errors.Is(remote, errNoFallback) {
 		return remote
 	}
-	if !anyUp || d.waitForStore && !onSeveralStores(candidates) && errors.Is(err, errStalled) {
+	loading := errors.Is(err, stores.ErrIndexLoading)
+	if loading {
+		waiting, stop := context.WithTimeout(ctx, indexTimeout)
+		repos.AwaitIndex(waiting, row.Repository())
+		stop()
+	}
+	if loading || !anyUp || d.waitForStore && !onSeveralStores(candidates) && errors.Is(err, errStalled) {
 		if err = s.withLocalReplica(ctx, d, read); !isOutage(ctx, err) {
 			return err
 		}
 	}
+	if errors.Is(err, stores.ErrIndexLoading) {
+		return err
+	}
 
 	what := "the store failed"
-	if down, known := errors.AsType[*gallery.Error](repos.Down(row.Store)); known {
+	if stores.IsIndexError(err) {
+		what = "the node cannot keep the store's index on its disk"
+	} else if down, known := errors.AsType[*gallery.Error](repos.Down(row.Store)); known {
 		what = down.Message
 	} else if store := s.reader.o.State.View().Store(row.Store); store != nil {
 		what = "store " + store.Path() + " failed"

@@ -40,7 +40,7 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *galle
 	if repo == nil {
 		return nil, r.noReplica(disk)
 	}
-	view, err := r.o.Repos.Open(ctx, repo)
+	view, err := r.o.Repos.OpenForReading(ctx, repo)
 	if repository.Unreadable(err) {
 		r.o.Damage.Add(row, nil, nil)
 	} else if err != nil {

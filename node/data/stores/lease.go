@@ -77,7 +77,9 @@ func (c *RepositoryCache) Open(ctx context.Context, row *gallery.Repository) (*L
 	if l := c.borrow(r, row.Segments); l != nil {
 		return l.excludeDamage(row), nil
 	}
-	v, err := r.Prepare(Refs(row.Segments)).Open(ctx)
+	pending := r.Prepare(Refs(row.Segments))
+	defer c.track(r, row, pending)()
+	v, err := pending.Open(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("repository %s slot %d: %w", row.Key.Store, row.Key.Slot, err)
 	}

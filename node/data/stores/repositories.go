@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -32,6 +31,8 @@ type CacheOptions struct {
 	Decoder frame.Decompressor
 	Keys    Keyring
 	Damage  *DamageQueue // is told of every corrupt or missing object that a read meets; may be nil
+	// AlwaysRuns is repository.IndexOptions.AlwaysRuns.
+	AlwaysRuns bool
 }
 
 // RepositoryCache holds the stores that are in service and caches their open repositories. It is safe for concurrent use.
@@ -40,6 +41,10 @@ type RepositoryCache struct {
 
 	nodes   *repository.NodeCache
 	indexes *repository.IndexLimits
+
+	background context.Context // of loads
+	stop       context.CancelFunc
+	loads      sync.WaitGroup
 
 	mu      sync.Mutex
 	stores  map[gallery.StoreID]blobstore.Store
@@ -53,16 +58,23 @@ type repo struct {
 	*repository.Repository
 	key      gallery.RepositoryKey
 	openLock chan struct{} // held while a view is being opened; acquired before RepositoryCache.mu
-	view     *shared
+
+	// Guarded by RepositoryCache.mu:
+	view    *shared
+	opening *opening // the view that holds openLock, if its index is large
+	load    *load    // nil unless a view is being opened for readers
 }
 
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
+	background, stop := context.WithCancel(context.Background())
 	return &RepositoryCache{
-		o:       o,
-		nodes:   repository.NewNodeCache(repository.DefaultNodes),
-		indexes: repository.NewIndexLimits(reservedSpace),
-		stores:  map[gallery.StoreID]blobstore.Store{},
-		repos:   map[gallery.RepositoryKey]*repo{},
+		o:          o,
+		nodes:      repository.NewNodeCache(repository.DefaultNodes),
+		indexes:    repository.NewIndexLimits(repository.IndexOptions{Reserve: reservedSpace, AlwaysRuns: o.AlwaysRuns}),
+		background: background,
+		stop:       stop,
+		stores:     map[gallery.StoreID]blobstore.Store{},
+		repos:      map[gallery.RepositoryKey]*repo{},
 	}
 }
 
@@ -163,7 +175,7 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 		Indexes:    c.indexes,
 		Encryption: c.keySource(k.Domain),
 		Observer:   readObserver{c, k},
-		Cache:      filepath.Join(c.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot)),
+		Cache:      c.directory(k),
 	})
 	if err != nil {
 		return nil, err
@@ -204,6 +216,11 @@ func (c *RepositoryCache) Condemned(ctx context.Context, row *gallery.Repository
 
 // Close closes all views. Every lease must have been released.
 func (c *RepositoryCache) Close() error {
+	c.mu.Lock()
+	c.stop() // under the lock, so that no load starts afterwards
+	c.mu.Unlock()
+	c.loads.Wait()
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var errs []error
