@@ -21,8 +21,11 @@ type Segment struct {
 	Chunks int64         `cbor:"4,keyasint"`
 }
 
-// MaxSegments limits the live segments of a repository. Merging normally keeps their number far lower.
-const MaxSegments = 1024
+// Limits for the live segments of a repository. Merging normally keeps their number far lower.
+const (
+	MaxSegments     = 1024   // before cluster version 18
+	MaxLiveSegments = 16_000 // from then on; the repository's row must fit a record of a snapshot
+)
 
 // Condemnation is a list of objects that garbage collection has marked for deletion. They are treated as absent.
 type Condemnation struct {

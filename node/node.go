@@ -123,6 +123,8 @@ type World struct {
 	Count   func() time.Duration // monotonic time, unaffected by changes of the system clock
 	Store   func(config.Store) (blobstore.Store, error)
 	Now     func() time.Time // the system clock, which cluster time follows and peers compare with theirs
+	// IndexRuns gives even the smallest index a lookup table, so that a simulation reaches it with little data.
+	IndexRuns bool
 
 	budget *budget.Budget // nil leaves out the machine's load and its limit on open files
 }

@@ -14,6 +14,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/node/data/stores"
 	"loggia/node/health"
 	"loggia/node/status"
 )
@@ -32,6 +33,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			&n.dispute,
 			heldState{n},
 			p.region.manager,
+			stores.IndexHealth{Self: n.id.Node, Region: n.id.Region, State: n.machine, Repos: p.region.repos},
 			p.region.uploads,
 			p.region.catalogs,
 			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live, Clock: n.clock},

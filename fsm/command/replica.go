@@ -88,6 +88,8 @@ type ReplicaComplete struct {
 	Remove          []digest.Digest    `cbor:"9,keyasint,omitempty"`
 
 	CopiedLocally int64 `cbor:"50,keyasint,omitempty" since:"10"` // see gallery.Replica
+	// MoreSegments makes the command only change the live segments, because they do not all fit into one. Another follows.
+	MoreSegments bool `cbor:"51,keyasint,omitempty" since:"18"`
 }
 
 // ReplicaFail ends a lease with a failure. Replication is retried at NextRetry. Its result is the *gallery.Replica.

@@ -217,6 +217,14 @@ func (c *RepositoryAsk) Action(Resolver) Action {
 // MaxSegmentChange bounds the segments that one command adds, and that it removes: with its other fields it fits MaxSize.
 const MaxSegmentChange = 256
 
+// SegmentLimit returns the most live segments that a repository may have.
+func SegmentLimit(clusterVersion uint32) int {
+	if clusterVersion < feature.LargeIndexes {
+		return gallery.MaxSegments
+	}
+	return gallery.MaxLiveSegments
+}
+
 func checkSegments(add []gallery.Segment, remove []digest.Digest) error {
 	if len(add) > MaxSegmentChange || len(remove) > MaxSegmentChange {
 		return invalid("segments", "at most %d added and removed", MaxSegmentChange)

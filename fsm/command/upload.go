@@ -113,6 +113,8 @@ type UploadComplete struct {
 	Size            int64             `cbor:"12,keyasint,omitempty"` // guest bytes; 0 means the size given to UploadOpen
 
 	Deduplicated int64 `cbor:"50,keyasint,omitempty" since:"10"` // see gallery.Disk
+	// MoreSegments makes the command only change the live segments, because they do not all fit into one. Another follows.
+	MoreSegments bool `cbor:"51,keyasint,omitempty" since:"18"`
 }
 
 func (*UploadOpen) Kind() Kind     { return KindUploadOpen }

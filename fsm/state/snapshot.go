@@ -30,7 +30,7 @@ const (
 	// firstReleaseTables is the number of tables in the first release. A snapshot omits trailing empty tables after
 	// those, so that an older binary can read it as long as the cluster uses no newer table (C7).
 	firstReleaseTables = 15
-	// maxRow bounds one record, in bytes. The largest row is a repository with gallery.MaxSegments segments, below 80 KiB.
+	// maxRow bounds one record, in bytes. The largest row is a repository with gallery.MaxLiveSegments segments, below 950 KiB.
 	maxRow = 1 << 20
 )
 

@@ -153,4 +153,5 @@ const (
 // Cluster version 18.
 const (
 	RepositoryProgress = 18 // collections and scrubs report their progress, and a collection can fence completions
+	LargeIndexes       = 18 // a repository has more live segments, and a completion can add them in several commands
 )

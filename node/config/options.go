@@ -45,9 +45,10 @@ type Options struct {
 	Checks     Checks     `yaml:"checks"`
 	Encryption Encryption `yaml:"encryption"` // key provider for encrypted versions
 	Activity   Activity   `yaml:"activity"`
-	Backups    Backups    `yaml:"backups"`    // scheduled backups of the cluster state
-	Deltas     Deltas     `yaml:"deltas"`     // delta compression on the wire
-	DiskCache  DiskCache  `yaml:"disk_cache"` // the read cache's tier on local disk
+	Backups    Backups    `yaml:"backups"`     // scheduled backups of the cluster state
+	Deltas     Deltas     `yaml:"deltas"`      // delta compression on the wire
+	DiskCache  DiskCache  `yaml:"disk_cache"`  // the read cache's tier on local disk
+	IndexCache IndexCache `yaml:"index_cache"` // the node's copy of its stores' indexes
 
 	// IPs and networks (CIDR) whose X-Forwarded-For, X-Forwarded-Host and PROXY protocol headers count
 	TrustedProxies []string `yaml:"trusted_proxies"`
@@ -346,6 +347,7 @@ func (o *Options) Validate() error {
 	o.Activity.validate(bad)
 	o.Deltas.validate(bad)
 	o.DiskCache.validate(bad)
+	o.IndexCache.validate(o.Data, o.DiskCache.Path, bad)
 	o.Encryption.validate(bad)
 	o.Backups.validate(o.Data, bad)
 	if _, err := outgoing.ParseProxy(o.Issuers.Proxy, o.Issuers.NoProxy); err != nil {

@@ -64,6 +64,8 @@ type machine struct {
 	life   *faults.Store // the region's store as the running node sees it
 	host   *simnet.Host
 	skew   time.Duration // clock skew, applied at the next start
+
+	indexRuns bool // see node.World
 }
 
 const (
@@ -182,6 +184,7 @@ func (c *cluster) tryStart(m *machine) error {
 			}
 			return host.Listen(port)
 		}}}
+	w.IndexRuns = m.indexRuns
 	skew := m.skew
 	w.Now = func() time.Time { return time.Now().Add(skew) }
 	if m.Node, err = node.StartIn(c.t.Context(), w, m.conf, "simulated", slog.New(slog.NewTextHandler(m.log, nil))); err != nil {

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -98,6 +99,7 @@ type rot struct {
 
 	unfinished   []string // uploads, which keep their data for a day
 	indexDamaged bool
+	damagedRuns  int
 }
 
 func newRot(t *testing.T, seed uint64) *rot {
@@ -109,6 +111,7 @@ func newRot(t *testing.T, seed uint64) *rot {
 	s.cluster = foundWith(t, seed, func(m *machine, r *region) {
 		m.conf.Collection.Period, m.conf.Collection.Grace = 2*time.Minute, 10*time.Second
 		m.conf.Checks.Period, m.conf.Checks.Quick = scrubPeriod, quickPeriod
+		m.indexRuns = seed%2 == 1
 		if m.name == "b2" {
 			return
 		}
@@ -131,9 +134,14 @@ func (s *rot) run() {
 	steps := []func(){s.publishNew, s.delete, s.pull, s.pull, s.damage, s.damage, s.damage, s.damageIndex, s.misbehave, s.misbehave,
 		s.retarget, s.retarget, s.retarget, s.retain, s.drainRegion, s.drainStore, s.spread, s.collect, s.collect, s.restart,
 		s.restoreAfterMoves}
+	disks := rand.New(rand.NewPCG(s.seed, 8))
 	for step := 0; step < 30 && !s.t.Failed(); step++ {
+		s.damageRuns(disks)
 		oneOf(s, steps)()
 		<-time.After(time.Duration(s.r.IntN(2)*s.r.IntN(12000)) * time.Millisecond)
+	}
+	if s.nodes[0].indexRuns && s.damagedRuns == 0 {
+		s.t.Error("no node had a sorted run to damage")
 	}
 	if !s.t.Failed() {
 		s.settle()
@@ -363,6 +371,29 @@ func (s *rot) damageIndex() {
 	}))
 	if s.r.IntN(2) == 0 {
 		s.restartIn(store.name[:1])
+	}
+}
+
+// damageRuns corrupts, truncates or deletes some of the sorted runs in a running node's index cache.
+func (s *rot) damageRuns(r *rand.Rand) {
+	m := s.nodes[r.IntN(len(s.nodes))]
+	runs, _ := filepath.Glob(filepath.Join(m.conf.Data, "cache", "*", "*", "*", "runs", "*.run"))
+	for _, path := range runs {
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		if err != nil {
+			continue // it was merged
+		}
+		switch r.IntN(3) {
+		case 0:
+			_, err = f.WriteAt(bytes.Repeat([]byte{0xa5}, 64), r.Int64N(4096))
+		case 1:
+			err = f.Truncate(r.Int64N(4096))
+		default:
+			_ = os.Remove(path)
+		}
+		s.require(errors.Join(err, f.Close()))
+		s.damagedRuns++
+		s.note("FAULT: %s has a bad sorted run", m.name)
 	}
 }
 

@@ -272,6 +272,10 @@ func (j *job) copy(
 	share := replicate.NewShare(g.Replica.Claim.Epoch)
 	defer o.Seeds.Begin(disk.ID, w, share).End()
 
+	if err := stores.CheckSegments(o.State, g.Replica.Repository()); err != nil {
+		return err
+	}
+
 	var like replicate.Identity
 	var deltaOptions *replicate.DeltaOptions
 	if view.Sound == view.View { // otherwise a base may have damaged parts
@@ -321,8 +325,8 @@ func (j *job) copy(
 	if err := view.Confirm(ctx, o.State, o.Reports, listed, disk.Root, disk.Table); err != nil {
 		return err
 	}
-	return stores.Complete(listed, func(add []gallery.Segment, remove []digest.Digest) error {
-		return j.complete(ctx, disk, g, &command.ReplicaComplete{Stored: w.Stats().StoredBytes, Add: add, Remove: remove})
+	return stores.CompleteAll(o.State, listed, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
+		return j.complete(ctx, disk, g, &command.ReplicaComplete{Stored: w.Stats().StoredBytes, Add: add, Remove: remove, MoreSegments: more})
 	})
 }
 

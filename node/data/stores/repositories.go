@@ -10,7 +10,6 @@ import (
 
 	"loggia/blobstore"
 	"loggia/gallery"
-	"loggia/internal/digest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/collect"
 	"loggia/transfer/frame"
@@ -255,16 +254,6 @@ func Segments(refs []repository.SegmentRef) []gallery.Segment {
 		out = append(out, gallery.Segment{Epoch: s.Epoch, ID: s.ID, Size: s.Size, Chunks: s.Chunks})
 	}
 	return out
-}
-
-// Complete commits a writer's segments through tell, with small segments merged. If another writer has merged them
-// meanwhile, it commits only the writer's own segments.
-func Complete(t repository.Tidy, tell func(add []gallery.Segment, remove []digest.Digest) error) error {
-	err := tell(Segments(t.Add), t.Remove)
-	if errors.Is(err, gallery.ErrStaleRepository) && len(t.Remove) > 0 {
-		err = tell(Segments(t.Own), nil)
-	}
-	return err
 }
 
 // DataKey returns the key of a domain, or nil if the domain is not encrypted.

@@ -125,6 +125,9 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		s.in = nil
 	}
 
+	if err := stores.CheckSegments(u.o.State, row.Repository()); err != nil {
+		return err
+	}
 	got, err := u.grant(ctx, row)
 	if err != nil {
 		return err
@@ -378,7 +381,8 @@ func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, f
 	if cluster := u.o.State.View().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.Deduplicated = 0 // some members do not know the field yet
 	}
-	return stores.Complete(res.Index, func(add []gallery.Segment, remove []digest.Digest) error {
+	return stores.CompleteAll(u.o.State, res.Index, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
+		c.MoreSegments = more
 		c.Add = add
 		c.Remove = remove
 		return u.tell(ctx, s, c)

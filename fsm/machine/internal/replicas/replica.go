@@ -142,6 +142,9 @@ func replicaComplete(e *apply.Entry, c *command.ReplicaComplete) (*gallery.Repli
 	if err := ChangeSegments(e.Tx, r.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
 		return nil, apply.WithResource(err, c.Replica.String())
 	}
+	if c.MoreSegments {
+		return r, nil
+	}
 
 	row := *r
 	row.State = gallery.ReplicaCompleted

@@ -45,8 +45,12 @@ func ChangeSegments(tx *state.Tx, k gallery.RepositoryKey, epoch uint64, add []g
 			kept = append(kept, s)
 		}
 	}
-	if len(kept) > gallery.MaxSegments {
+	if len(kept) > gallery.MaxSegments && !apply.Knows(tx.View, feature.LargeIndexes) {
 		return apply.Fail(gallery.ErrLimit, "", "%d live segments, at most %d: merge them", len(kept), gallery.MaxSegments)
+	}
+	if len(kept) > gallery.MaxLiveSegments {
+		return apply.Fail(gallery.ErrLimit, "", "%d live segments, at most %d: delete versions, or use another store",
+			len(kept), gallery.MaxLiveSegments)
 	}
 
 	if len(add) > 0 || len(remove) > 0 || apply.Knows(tx.View, feature.GarbageCollection) {

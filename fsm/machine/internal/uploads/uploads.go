@@ -206,6 +206,9 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 	if err := replicas.ChangeSegments(e.Tx, u.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
 		return nil, apply.WithResource(err, name)
 	}
+	if c.MoreSegments {
+		return u, nil
+	}
 
 	row := *u
 	row.State = gallery.UploadCompleted

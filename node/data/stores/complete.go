@@ -1,0 +1,70 @@
+package stores
+
+import (
+	"errors"
+	"fmt"
+
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feature"
+	"loggia/node/raftclient"
+	"loggia/transfer/repository"
+)
+
+// Complete commits a writer's segments through tell, with small segments merged. If another writer has merged them
+// meanwhile, it commits only the writer's own segments.
+func Complete(t repository.Tidy, tell func(add []gallery.Segment, remove []digest.Digest) error) error {
+	err := tell(Segments(t.Add), t.Remove)
+	if errors.Is(err, gallery.ErrStaleRepository) && len(t.Remove) > 0 {
+		err = tell(Segments(t.Own), nil)
+	}
+	return err
+}
+
+// CompleteAll is Complete for any number of segments. If they need several commands, more is true for all but the last.
+func CompleteAll(state raftclient.State, t repository.Tidy,
+	tell func(add []gallery.Segment, remove []digest.Digest, more bool) error) error {
+	return Complete(t, func(add []gallery.Segment, remove []digest.Digest) error {
+		if len(add) > command.MaxSegmentChange && raftclient.ClusterVersion(state) < feature.LargeIndexes {
+			return &gallery.Error{Kind: gallery.ErrLimit, Message: fmt.Sprintf(
+				"the disk has %d index segments, and at most %d can be committed until all nodes are upgraded",
+				len(add), command.MaxSegmentChange)}
+		}
+		for ; len(add) > command.MaxSegmentChange; add = add[command.MaxSegmentChange:] {
+			if err := tell(add[:command.MaxSegmentChange], nil, true); err != nil {
+				return err
+			}
+		}
+		return tell(add, remove, false)
+	})
+}
+
+// segmentUse returns how many segments a repository needs once it is merged, and how many it may have.
+func segmentUse(state raftclient.State, row *gallery.Repository) (needed, limit int) {
+	needed, limit = len(row.Segments), command.SegmentLimit(raftclient.ClusterVersion(state))
+	if needed > limit/2 { // otherwise the exact number does not matter
+		needed = repository.SettledCount(Refs(row.Segments))
+	}
+	return needed, limit
+}
+
+// segmentAdvice tells an operator what to do about a repository that is near its limit.
+func segmentAdvice(limit int) string {
+	if limit < gallery.MaxLiveSegments {
+		return "upgrade all nodes, which raises the limit"
+	}
+	return "delete versions and collect garbage, or move replicas to another store"
+}
+
+// CheckSegments fails if a repository has no room for another segment, so that a transfer ends before it sends data.
+func CheckSegments(state raftclient.State, k gallery.RepositoryKey) error {
+	needed, limit := segmentUse(state, state.View().Repository(k))
+	if needed < limit {
+		return nil
+	}
+	return &gallery.Error{
+		Kind:    gallery.ErrLimit,
+		Message: fmt.Sprintf("the store's index has reached its limit of %d segments; an operator must %s", limit, segmentAdvice(limit)),
+	}
+}
