@@ -15,6 +15,8 @@ const (
 	recordFormat  = 1
 	maxRecord     = 1 << 20 // maximum bytes of a version record
 	maxCheckpoint = 8 << 20 // maximum bytes of a checkpoint
+
+	maxRecordSegments = 4096 // fit into maxRecord; a reader can find further ones by listing the store
 )
 
 // Version is a version record: what is needed to recover one disk from the store without the cluster state.
@@ -64,7 +66,7 @@ func (w *Writer) PutVersion(v Version) error {
 
 func (v Version) encode() ([]byte, error) {
 	o := versionObject{Format: recordFormat, Root: v.Root, Table: v.Table, Length: v.Length, Segments: []segmentObject{}}
-	for _, s := range v.Segments {
+	for _, s := range v.Segments[:min(len(v.Segments), maxRecordSegments)] {
 		o.Segments = append(o.Segments, segmentObject{fmt.Sprintf("%016x", s.Epoch), s.ID, s.Size, s.Chunks})
 	}
 	b, err := json.Marshal(o)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -124,5 +125,18 @@ func TestRewriteFillsLargeSegments(t *testing.T) {
 	}
 	if left, _ := filepath.Glob(filepath.Join(g.repo.Cache, "[0-9a-f.]*")); len(left) != 1 {
 		t.Errorf("the cache has %v", left)
+	}
+}
+
+// A repair names all live segments in the record that it writes.
+func TestVersionRecordOfALargeIndex(t *testing.T) {
+	g := newRig(t)
+	root := digest.Of(nil)
+	live := slices.Repeat([]SegmentRef{{Epoch: 1, ID: root, Size: index.MaxSegment, Chunks: 1 << 20}}, 16_000)
+	if err := g.writer(t, 1, nil).PutVersion(Version{Root: root, Segments: live}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := g.repo.Version(t.Context(), 1, root); err != nil {
+		t.Error(err)
 	}
 }
