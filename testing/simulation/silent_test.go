@@ -92,6 +92,7 @@ type rot struct {
 	*cluster
 	o        *oracle
 	r        *rand.Rand
+	disks    *rand.Rand // for the faults of the nodes' own disks
 	versions []*entry
 	serial   int
 	damaged  int           // objects
@@ -103,7 +104,7 @@ type rot struct {
 }
 
 func newRot(t *testing.T, seed uint64) *rot {
-	s := &rot{o: newOracle(t), r: rand.New(rand.NewPCG(seed, 7)), timeout: 30 * time.Second}
+	s := &rot{o: newOracle(t), r: rand.New(rand.NewPCG(seed, 7)), disks: rand.New(rand.NewPCG(seed, 8)), timeout: 30 * time.Second}
 	names := []string{"a1", "b1", "c1"}
 	if seed%4 == 0 {
 		names = nodes
@@ -134,9 +135,8 @@ func (s *rot) run() {
 	steps := []func(){s.publishNew, s.delete, s.pull, s.pull, s.damage, s.damage, s.damage, s.damageIndex, s.misbehave, s.misbehave,
 		s.retarget, s.retarget, s.retarget, s.retain, s.drainRegion, s.drainStore, s.spread, s.collect, s.collect, s.restart,
 		s.restoreAfterMoves}
-	disks := rand.New(rand.NewPCG(s.seed, 8))
 	for step := 0; step < 30 && !s.t.Failed(); step++ {
-		s.damageRuns(disks)
+		s.damageRuns()
 		oneOf(s, steps)()
 		<-time.After(time.Duration(s.r.IntN(2)*s.r.IntN(12000)) * time.Millisecond)
 	}
@@ -375,7 +375,8 @@ func (s *rot) damageIndex() {
 }
 
 // damageRuns corrupts, truncates or deletes some of the sorted runs in a running node's index cache.
-func (s *rot) damageRuns(r *rand.Rand) {
+func (s *rot) damageRuns() {
+	r := s.disks
 	m := s.nodes[r.IntN(len(s.nodes))]
 	runs, _ := filepath.Glob(filepath.Join(m.conf.Data, "cache", "*", "*", "*", "runs", "*.run"))
 	for _, path := range runs {
