@@ -3,6 +3,8 @@ package node
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"os"
 
 	"loggia/blobstore"
 	"loggia/blobstore/limit"
@@ -102,12 +104,14 @@ func (n *Node) newRegional(
 
 // loops returns the loops that start once the node is a member of a cluster.
 func (r *regional) loops() map[string]func(context.Context) error {
+	pruner := &stores.Pruner{Repos: r.repos, State: r.n.machine, Reads: r.n.reads, Log: r.n.logger("stores")}
 	return map[string]func(context.Context) error{
 		"catching up":     r.catchUp,
 		"freshness":       func(ctx context.Context) error { return r.n.reads.KeepFresh(ctx, r.n.tightestMaxStale) },
 		"encryption keys": r.keys.Run,
 		"stores":          r.manager.Run,
 		"damage reports":  r.damage.Run,
+		"index cache":     pruner.Run,
 		"steering":        r.limiter.Run,
 		"idle uploads":    r.uploads.WatchIdle,
 		"page uploads":    r.pages.Run,
@@ -139,13 +143,19 @@ func (r *regional) buildStores() error {
 		return err
 	}
 
+	cache := cmp.Or(n.config.IndexCache.Path, n.dir.Cache())
+	if err := os.MkdirAll(cache, 0o700); err != nil {
+		return fmt.Errorf("create the index cache; check index_cache.path: %w", err)
+	}
+
 	r.damage = stores.NewDamageQueue(n.machine, n.proposer, n.clock, n.logger("stores"))
 	r.repos = stores.NewRepositoryCache(stores.CacheOptions{
-		Damage:  r.damage,
-		Keys:    r.keys,
-		Cache:   n.dir.Cache(),
-		Pool:    r.memory.reads,
-		Decoder: r.memory.decoder,
+		Damage:     r.damage,
+		Keys:       r.keys,
+		Cache:      cache,
+		AlwaysRuns: n.world.IndexRuns,
+		Pool:       r.memory.reads,
+		Decoder:    r.memory.decoder,
 	})
 	n.life.onStop("stores", func(context.Context) error { return r.repos.Close() })
 
