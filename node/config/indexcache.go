@@ -4,7 +4,8 @@ import "path/filepath"
 
 // IndexCache configures where a node keeps the indexes of its region's stores.
 type IndexCache struct {
-	Path string `yaml:"path"` // directory that only this node uses, with 2.3 GB for each TB of unique data; default cache in the data directory
+	// directory that only this node uses, with 2.3 GB for each TB of unique data; default cache in the data directory
+	Path string `yaml:"path"`
 }
 
 func (c IndexCache) validate(data, diskCache string, bad func(string, string, ...any)) {

@@ -326,7 +326,8 @@ func (j *job) copy(
 		return err
 	}
 	return stores.CompleteAll(o.State, listed, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
-		return j.complete(ctx, disk, g, &command.ReplicaComplete{Stored: w.Stats().StoredBytes, Add: add, Remove: remove, MoreSegments: more})
+		c := &command.ReplicaComplete{Stored: w.Stats().StoredBytes, Add: add, Remove: remove, MoreSegments: more}
+		return j.complete(ctx, disk, g, c)
 	})
 }
 

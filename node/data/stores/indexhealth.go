@@ -36,7 +36,7 @@ func (h IndexHealth) nearLimit() (out []v1.Problem) {
 				Subject: store.Path(),
 				Store:   store.Path(),
 				Region:  string(h.Region),
-				Detail:  fmt.Sprintf("an index in the store needs %d of at most %d segments; at the limit it takes no more data", needed, limit),
+				Detail:  fmt.Sprintf("an index needs %d of at most %d segments, and then takes no more data", needed, limit),
 				Advice:  "To make room, " + segmentAdvice(limit) + ".",
 			}, fmt.Sprint(row.Key)))
 		}

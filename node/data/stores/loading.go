@@ -121,10 +121,11 @@ func (c *RepositoryCache) startLoad(r *repo, row *gallery.Repository) *load {
 	r.load = l
 	c.loads.Go(func() {
 		defer close(l.done)
-		var lease *Lease
-		if lease, l.err = c.Open(c.background, row); l.err == nil {
+		lease, err := c.Open(c.background, row)
+		if err == nil {
 			lease.Release()
 		}
+		l.err = err
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		r.load = nil
@@ -142,7 +143,8 @@ func (c *RepositoryCache) awaitLoad(ctx context.Context, r *repo, l *load) error
 		case <-time.After(wait):
 		}
 		if p, loading := c.progress(r); loading {
-			return &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf("the node %s; try again later", p), Err: ErrIndexLoading}
+			message := fmt.Sprintf("the node %s; try again later", p)
+			return &gallery.Error{Kind: gallery.ErrUnavailable, Message: message, Err: ErrIndexLoading}
 		}
 	}
 }
