@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -207,11 +206,10 @@ func storeStatusTable(all ...v1.StoreStatus) output.Table {
 	return t
 }
 
-// storeUsageTable is storeStatusTable with the sizes after FREE.
+// storeUsageTable is storeStatusTable with the sizes. They come last, because scripts rely on the positions of the other columns.
 func storeUsageTable(all ...v1.StoreStatus) output.Table {
 	t := storeStatusTable(all...)
-	at := slices.Index(t.Head, "FREE") + 1
-	t.Head = slices.Insert(t.Head, at, "STORED", "IMAGE DATA")
+	t.Head = append(t.Head, "STORED", "IMAGE DATA")
 	for i, s := range all {
 		stored, imageData := "unknown", "unknown"
 		if s.Usage != nil {
@@ -220,7 +218,7 @@ func storeUsageTable(all ...v1.StoreStatus) output.Table {
 		if s.Usage != nil && s.Usage.Stored != nil {
 			stored = printable.Size(*s.Usage.Stored)
 		}
-		t.Rows[i] = slices.Insert(t.Rows[i], at, stored, imageData)
+		t.Rows[i] = append(t.Rows[i], stored, imageData)
 	}
 	return t
 }
