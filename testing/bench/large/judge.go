@@ -125,6 +125,6 @@ func judgeAgainstRelease(j judgment, release *stage) {
 		return
 	}
 	// A job can cost less than one tick, and 0 would count as not measured.
-	floor := measure.Seconds.Floor
-	j.verdicts.OnceOfRelease(j.name("CPU time"), max(j.CPU.Seconds(), floor), max(old.CPU.Seconds(), floor), measure.Seconds)
+	const tick = 0.01
+	j.verdicts.OnceOfRelease(j.name("CPU time"), max(j.CPU.Seconds(), tick), max(old.CPU.Seconds(), tick), measure.Seconds)
 }

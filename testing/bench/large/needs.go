@@ -9,11 +9,11 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// What a stage needs with all rows, extrapolated from runs on 2 cores. The space includes temporary files.
+// What a stage needs with all rows, extrapolated from a store of 50 GB and a disk of 100 GB. Those took 9 and 7.5 GB
+// per TB, and the rest is a margin for temporary files.
 const (
 	fixedGB      = 2
-	storeGBPerTB = 9
-	diskGBPerTB  = 11
+	modelGBPerTB = 11
 	pullGBPerTB  = 1000 * spanData / float64(spanBytes)
 
 	fixedMinutes = 2
@@ -22,12 +22,9 @@ const (
 
 // needs estimates the disk space and the time of a stage. A store's time includes filling it from empty.
 func (st *stage) needs(rows []row) (gb, minutes float64) {
-	perTB := float64(storeGBPerTB)
-	if st.Disk {
-		perTB = diskGBPerTB
-		if slices.Contains(rowNames(rows), rowPull) {
-			perTB += pullGBPerTB
-		}
+	perTB := float64(modelGBPerTB)
+	if st.Disk && slices.Contains(rowNames(rows), rowPull) {
+		perTB += pullGBPerTB
 	}
 	return fixedGB + perTB*st.GB/1000, fixedMinutes + minutesPerTB*st.GB/1000
 }

@@ -107,7 +107,7 @@ func (s *site) measureRow(ctx context.Context, st *stage, r row) (c cost, timedO
 	}
 
 	c, err := r.run(s, ctx)
-	timedOut = err != nil && ctx.Err() != nil
+	timedOut = err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded)
 	outcome := fmt.Sprintf("%v, %v of CPU time", c.Wall.Round(time.Millisecond), c.CPU)
 	if timedOut {
 		err = fmt.Errorf("no result within %v", s.timeout)
