@@ -87,6 +87,12 @@ var bugs = []bug{
 
 	{name: "GC keeps the corrupt one of two duplicate chunks", rule: "D11", file: "transfer/collect/run.go", pkg: "transfer/collect", tests: ".",
 		right: "if err := r.spareDuplicates(ctx); err != nil {", wrong: "if err := ctx.Err(); err != nil {"},
+	{name: "GC overlooks an unmarked duplicate", rule: "D2", file: "transfer/collect/duplicates.go", pkg: "transfer/collect", tests: "KeepsIntactDuplicate",
+		right: "d.shared, d.explained = true, true", wrong: "d.explained = true"},
+	{name: "GC deletes a pack that a later replica needs", rule: "D2", file: "transfer/collect/follow.go", pkg: "transfer/collect", tests: "Later",
+		right: "if !ok {", wrong: "if !ok && false {"},
+	{name: "GC leaves a reused pack out of the index", rule: "D2", file: "transfer/collect/rewrite.go", pkg: "transfer/collect", tests: "LaterReuse",
+		right: "slices.ContainsFunc(s.dead, revived) {", wrong: "slices.ContainsFunc(s.dead[:0], revived) {"},
 	{name: "custody: a repair drops a pack whose chunks it has not replaced", rule: "D9", file: "node/data/repair/round.go", pkg: "node/controller/scrub", tests: ".",
 		right: "needed := len(ids) > 0 || n.unwalked", wrong: "needed := len(ids) < 0\n\t\tdrop[p] = true"},
 	{name: "custody: a repair does not read its new packs back", rule: "D9", file: "node/data/repair/round.go", pkg: "node/controller/scrub", tests: ".",

@@ -180,6 +180,20 @@ func TestLaterDuplicateIsReadFirst(t *testing.T) {
 	}
 }
 
+// The run has already written segments without the packs that a later replica reuses.
+func TestLaterReuseListsPacksAgain(t *testing.T) {
+	g := newHarness(t, servetest.Memory())
+	m := servetest.NewModel(1, 1000)
+	g.model("gone", m, false)
+	before := g.packs()
+	g.remove("gone")
+	g.collectBeside(1, func() { g.model("again", m[:100], true) })
+	g.checkModels()
+	if deleted := without(before, g.packs()); len(deleted) != len(before)-1 {
+		t.Errorf("%d of %d packs were deleted, want all but one", len(deleted), len(before))
+	}
+}
+
 // The copy that replaces a dead pack is reported as damaged after the run has read it.
 func TestLaterDamageKeepsDuplicates(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
