@@ -55,7 +55,7 @@ func NewIndexLimits(o IndexOptions) *IndexLimits {
 // that it last refused. If only the lookup table cannot be written, lookups are slower, but correct.
 func (r *Repository) IndexErr() error {
 	if n := r.local.refused.Load(); n > 0 {
-		done, err := r.allocate(n)
+		done, err := r.allocate(n, false)
 		if err != nil {
 			return err
 		}
@@ -66,8 +66,8 @@ func (r *Repository) IndexErr() error {
 }
 
 // allocate returns ErrIndexSpace unless the cache has room for n more bytes. Call done when they are written.
-func (r *Repository) allocate(n int64) (done func(), err error) {
-	if done, err = r.local.limits.shared.Allocate(r.Cache, n); err != nil {
+func (r *Repository) allocate(n int64, useReserve bool) (done func(), err error) {
+	if done, err = r.local.limits.shared.Allocate(r.Cache, n, useReserve); err != nil {
 		r.local.refused.Store(n)
 		return nil, fmt.Errorf("%w: %w", blobstore.ErrUnavailable, err)
 	}
@@ -86,7 +86,7 @@ func (r *Repository) list(refs []SegmentRef) *localindex.List {
 // fetchObserved implements localindex.Fetch.
 func (r *Repository) fetchObserved(ctx context.Context, ref localindex.Ref) error {
 	_ = os.MkdirAll(r.Cache, 0o700) // it may have been deleted; fetchSegment reports a failure
-	written, err := r.allocate(ref.Size)
+	written, err := r.allocate(ref.Size, false)
 	if err != nil {
 		return err
 	}
@@ -155,6 +155,20 @@ func (r *Repository) Prune(keep []SegmentRef) error {
 		return fmt.Errorf("prune index cache: %w", err)
 	}
 	return nil
+}
+
+// RemoveCache deletes a cache directory that no Repository uses. It leaves files that a cache does not have, and then the
+// directory too: it may belong to a store.
+func RemoveCache(dir string) error {
+	files, err := os.ReadDir(dir)
+	for _, f := range files {
+		name := f.Name()
+		if localindex.Owns(name) || strings.HasPrefix(name, writerPrefix) || strings.HasPrefix(name, fetchPrefix) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+		}
+	}
+	_ = os.Remove(dir) // fails unless it is empty
+	return err
 }
 
 func (r *Repository) pruneTemporary() error {

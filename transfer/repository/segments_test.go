@@ -11,6 +11,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
+	"loggia/internal/hostfs"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -138,5 +139,40 @@ func TestVersionRecordOfALargeIndex(t *testing.T) {
 	}
 	if _, err := g.repo.Version(t.Context(), 1, root); err != nil {
 		t.Error(err)
+	}
+}
+
+// Garbage collection must write segments before it can free a store that shares the disk of the cache.
+func TestWriterThatUsesTheCacheReserve(t *testing.T) {
+	for _, c := range []struct {
+		free       int64
+		useReserve bool
+		want       error
+	}{
+		{300 << 20, false, nil},
+		{100 << 20, false, ErrIndexSpace},
+		{100 << 20, true, nil},
+		{10 << 20, true, ErrIndexSpace},
+	} {
+		g := newRig(t)
+		o := g.repo.Options
+		o.Indexes = NewIndexLimits(IndexOptions{Reserve: 256 << 20})
+		o.Indexes.shared.SpaceOf = func(string) (hostfs.Space, error) { return hostfs.Space{Total: 1 << 40, Free: c.free}, nil }
+		r, err := New(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, err := r.NewWriter(t.Context(), WriterOptions{Epoch: 1, Pool: g.pool, UseCacheReserve: c.useReserve})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { w.Close() })
+		g.frames(t, 1, 3, 100)[0].add(t, w, pack.Data)
+		if _, err = w.Segment(t.Context()); err == nil {
+			_, _, err = w.Rewrite(t.Context(), open(t, r, nil), nil, nil)
+		}
+		if !errors.Is(err, c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

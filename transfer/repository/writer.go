@@ -67,6 +67,9 @@ type WriterOptions struct {
 	Yield bool
 	// PreferSpare leaves half of the pool to others for as long as there is spare memory.
 	PreferSpare bool
+	// UseCacheReserve lets its segments take most of IndexOptions.Reserve. It is for garbage collection, which frees
+	// space, and may have to free it on the very disk of the cache.
+	UseCacheReserve bool
 }
 
 // Writer fills and uploads packs under one lease. It is safe for concurrent use. A store error is final, and every

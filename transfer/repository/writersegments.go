@@ -117,7 +117,7 @@ func (w *Writer) mergeSegments(refs []SegmentRef, limit int64, keep func(index.P
 
 // writeSegments puts the segments that fill writes into the cache. They have up to that many chunks together.
 func (w *Writer) writeSegments(limit int64, chunks int, fill func(*index.Writer) error) (*localindex.List, error) {
-	written, err := w.repo.allocate(int64(chunks) * recordBytes)
+	written, err := w.repo.allocate(int64(chunks)*recordBytes, w.opts.UseCacheReserve)
 	if err != nil {
 		return nil, err
 	}

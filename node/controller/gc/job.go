@@ -210,7 +210,8 @@ func (j *job) newRun(ctx context.Context, o collect.Options) (_ *collect.Run, en
 	o.Reached = j.reached
 	o.Elsewhere = j
 	o.Progress = j.showProgress
-	if o.Writer, err = j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder}); err != nil {
+	writing := repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder, UseCacheReserve: true}
+	if o.Writer, err = j.repo.NewWriter(ctx, writing); err != nil {
 		return nil, nil, err
 	}
 	r, err := collect.New(o)

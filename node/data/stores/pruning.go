@@ -113,7 +113,7 @@ func subdirectories(dir string) (names []string) {
 func (c *RepositoryCache) prune(ctx context.Context, v *state.View, k gallery.RepositoryKey) error {
 	if v.Store(k.Store) == nil {
 		dir := c.directory(k)
-		err := os.RemoveAll(dir)
+		err := repository.RemoveCache(dir)
 		_ = os.Remove(filepath.Dir(dir)) // both fail while another repository is left
 		_ = os.Remove(filepath.Dir(filepath.Dir(dir)))
 		return err

@@ -30,7 +30,11 @@ func TestNodePrunesItsCache(t *testing.T) {
 		removed := r.row.Key
 		removed.Store = "55555555-0000-4000-8000-000000000002"
 		foreign := filepath.Join(r.o.Cache, "notes", "aa", "1")
-		for _, dir := range []string{r.directory(removed), foreign} {
+		store := removed // a directory store that is named by a UUID, and lies in the cache's directory
+		store.Store = "55555555-0000-4000-8000-000000000003"
+		packs := filepath.Join(r.directory(store), "p")
+		cached := filepath.Join(r.directory(removed), r.row.Segments[0].ID.String())
+		for _, dir := range []string{cached, filepath.Join(r.directory(removed), "runs"), foreign, packs} {
 			if err := os.MkdirAll(dir, 0o700); err != nil {
 				t.Fatal(err)
 			}
@@ -65,7 +69,7 @@ func TestNodePrunesItsCache(t *testing.T) {
 		prune(gallery.Repository{Key: r.row.Key}, true, "in use")
 		l.Release()
 		prune(gallery.Repository{Key: r.row.Key}, false, "only in an unused view")
-		if exists(filepath.Join(r.o.Cache, string(removed.Store))) || !exists(foreign) {
+		if exists(filepath.Join(r.o.Cache, string(removed.Store))) || !exists(foreign) || !exists(packs) {
 			t.Errorf("the cache has %v", subdirectories(r.o.Cache))
 		}
 	})

@@ -273,7 +273,7 @@ func (x *Index) writeRun(ctx context.Context, size int64, write func(io.Writer) 
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	written, err := x.shared.Allocate(dir, size)
+	written, err := x.shared.Allocate(dir, size, false)
 	if err != nil {
 		return nil, err
 	}

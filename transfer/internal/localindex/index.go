@@ -71,6 +71,12 @@ func New(dir string, shared *Shared, fetch Fetch) *Index {
 // Path returns the name of a segment's file.
 func (x *Index) Path(id digest.Digest) string { return filepath.Join(x.dir, id.String()) }
 
+// Owns reports whether an entry of that name in an index's directory is a segment or the table.
+func Owns(name string) bool {
+	_, err := digest.Parse(name)
+	return err == nil || name == runsDir
+}
+
 // Err returns why the table could not be written, or nil. Lookups are then slower, but correct.
 func (x *Index) Err() error {
 	x.mu.Lock()

@@ -288,7 +288,7 @@ func TestAddedSegmentStaysOnlyIfStored(t *testing.T) {
 func TestTableLeavesTheReserveFree(t *testing.T) {
 	g := newRig(t)
 	g.shared.reserve = 1 << 20
-	g.shared.spaceOf = func(string) (hostfs.Space, error) { return hostfs.Space{Total: 1 << 30, Free: 1<<20 + 100}, nil }
+	g.shared.SpaceOf = func(string) (hostfs.Space, error) { return hostfs.Space{Total: 1 << 30, Free: 1<<20 + 100}, nil }
 	l := g.open(g.publishDistinct(20))
 	g.settle(l)
 	if err := g.Err(); !errors.Is(err, ErrNoSpace) || len(g.runFiles()) > 0 {

@@ -18,9 +18,10 @@ var ErrNoSpace = errors.New("the disk of the index cache is nearly full")
 
 // Shared holds the limits that the indexes of a process share. It is safe for concurrent use.
 type Shared struct {
+	SpaceOf func(dir string) (hostfs.Space, error) // tests replace it before the first use
+
 	policy   policy
 	reserve  int64
-	spaceOf  func(dir string) (hostfs.Space, error)
 	building chan struct{} // held while a run is sorted in memory
 
 	mu       sync.Mutex
@@ -32,20 +33,24 @@ type Shared struct {
 // NewShared returns limits under which the indexes leave reserve bytes of their file system free, but at most 5% of it.
 // With alwaysRuns, they cover every segment with a run.
 func NewShared(reserve int64, alwaysRuns bool) *Shared {
-	h := &Shared{policy: defaultPolicy, reserve: reserve, spaceOf: hostfs.SpaceOf, building: make(chan struct{}, 1), maxOpen: maxOpenFiles}
+	h := &Shared{policy: defaultPolicy, reserve: reserve, SpaceOf: hostfs.SpaceOf, building: make(chan struct{}, 1), maxOpen: maxOpenFiles}
 	if alwaysRuns {
 		h.policy.maxLarge, h.policy.maxSmall = 0, 0
 	}
 	return h
 }
 
-// Allocate returns ErrNoSpace unless dir has room for n more bytes. Call done when they are written.
-func (h *Shared) Allocate(dir string, n int64) (done func(), err error) {
+// Allocate returns ErrNoSpace unless dir has room for n more bytes. Call done when they are written. With useReserve,
+// they may take all but a sixteenth of the reserve.
+func (h *Shared) Allocate(dir string, n int64, useReserve bool) (done func(), err error) {
 	if h.reserve == 0 {
 		return func() {}, nil
 	}
-	space, unknown := h.spaceOf(dir)
+	space, unknown := h.SpaceOf(dir)
 	reserve := min(h.reserve, space.Total/20)
+	if useReserve {
+		reserve /= 16
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if unknown == nil && space.Free-h.promised-n < reserve {
