@@ -205,6 +205,12 @@ func (o *observer) describeJob(r *demand, j *job) {
 
 // isDue reports whether this node may start a replica now. The return of a link ends the backoff that its failure caused.
 func (o *observer) isDue(row *gallery.Replica, h *history) bool {
+	// During the fence of a garbage collection, a job would only repeat a completion that is rejected.
+	if until := o.v.Repository(row.Repository()).FencedUntil; until.After(o.now) {
+		earliest(&o.next, until)
+		return false
+	}
+
 	lackedSource := row.Reason == gallery.ReasonNoSource || row.Reason == gallery.ReasonUnreachable
 	switch awaitsSpace, spaceFreed := o.awaitsSpace(row, h); {
 	case !o.o.Repos.Has(row.Store), awaitsSpace:
