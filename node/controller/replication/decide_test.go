@@ -41,6 +41,8 @@ var traits = map[string]func(*demand){
 	"small":     lacks(200, 1),
 	"small2":    lacks(201, 1),
 	"unknown":   func(r *demand) { r.size, r.most = 64<<20, 64<<20 },
+	"512k":      func(r *demand) { r.smallDisk, r.size, r.most = true, 512<<10, 512<<10 },
+	"4k":        func(r *demand) { r.smallDisk, r.size, r.most = true, 4<<10, 4<<10 },
 	"begun":     func(r *demand) { r.missing.bytes, r.least = 32<<20, 32<<20 },
 	"failed":    func(r *demand) { r.unmeasurable = true },
 	"store2":    func(r *demand) { r.target.Store = "2" },
@@ -205,6 +207,13 @@ func TestDecide(t *testing.T) {
 		{"a fix passes a larger newer release", usual, "a w twin runs, b w small older fix", "start b"},
 		{"once it is measured", usual, "a w twin runs, b w unknown older fix", "b: after a newer release; measure b"},
 		{"a superseded version does not", usual, "a w twin runs, b w small older", "b: after a newer release"},
+
+		{"small disks are not measured", usual, "a w 512k runs, b w 512k new, c w 512k release", "start c; b" + behind},
+		{"except to let a much smaller one pass", usual, "a w 512k runs, b w 512k runs, c w 4k new",
+			"c" + behind + "; measure c; measure a; measure b"},
+		{"or the fix of a large disk", usual, "a w 512k runs, b w 512k runs, c w unknown new",
+			"c" + behind + "; measure c; measure a; measure b"},
+		{"or to pass a large disk", usual, "a w small runs, b w small2 runs, c w 512k new", "c" + behind + "; measure c"},
 
 		{"a slow store evicts nothing", small, "a w writes, b w writes, c w", "c" + behind + ", limited by the target store"},
 		{"it leaves the link to another store", usual, "a w writes, b w writes, c w store2", "start c"},

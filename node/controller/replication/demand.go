@@ -52,6 +52,7 @@ type demand struct {
 
 	missing      estimate // what its repository lacks
 	unmeasurable bool     // the last attempt to find that has failed
+	smallDisk    bool     // the whole disk stores less than smallDiskBytes
 	size         int64    // an upper bound of the missing bytes
 	least, most  int64    // bounds of the part of them that is not in the store yet
 
@@ -143,6 +144,9 @@ const (
 	sharedFactor = 20
 	// minSharedBytes is the least data whose second transfer costs more than the round trips of waiting for it.
 	minSharedBytes = 128 << 10
+	// smallDiskBytes is the stored size below which two disks are not measured to find their order. A measurement and the
+	// step that it causes cost about as much CPU time as the transfer of such a disk.
+	smallDiskBytes = 1 << 20
 )
 
 // measurable reports whether a measurement would tell more about the replica.
@@ -168,9 +172,14 @@ func (r *demand) muchSmaller(other *demand) bool {
 	return other.least >= minSharedBytes && smallFactor*r.most <= other.least
 }
 
-// mayOutrun reports whether measurements could show that r outruns the other replica.
+// mayOutrun reports whether measurements could show that r outruns the other replica. Beside another small disk, a
+// small disk counts as missing in full.
 func (r *demand) mayOutrun(other *demand) bool {
-	return r.awaitedLike(other) && other.most >= minSharedBytes && smallFactor*r.least <= other.most && !r.outruns(other)
+	least := r.least
+	if r.smallDisk && other.smallDisk {
+		least = r.size
+	}
+	return r.awaitedLike(other) && other.most >= minSharedBytes && smallFactor*least <= other.most && !r.outruns(other)
 }
 
 // queuesBehind reports whether another job takes a slot from r. One that waits for another store leaves the link idle.
@@ -181,6 +190,9 @@ func (r *demand) queuesBehind(other *demand) bool {
 // mayFollow reports whether r would wait for another build if their data were the same. The other build's links may be
 // slow, so r does not wait if it uses none of them, or if it is a release with a further link.
 func (r *demand) mayFollow(other *demand) bool {
+	if r.smallDisk && other.smallDisk {
+		return false
+	}
 	most := min(r.most, other.size) // that waiting can save
 	if r.target != other.target || most < minSharedBytes || sharedFactor*most < max(r.least, other.least) || r.outruns(other) {
 		return false

@@ -35,3 +35,28 @@ func TestSilentMeasurementHoldsNothingBack(t *testing.T) {
 		r.wantClaims(1, 1, 2)
 	})
 }
+
+func TestBacklogOfSmallDisksIsNotMeasured(t *testing.T) {
+	for stored, want := range map[int64]int{smallDiskBytes - 1: 0, smallDiskBytes: linkSlots} {
+		bubble.Test(t, func(t *testing.T) {
+			r := newHarness(t, 1)
+			defer r.stop()
+			for n := 1; n <= 10; n++ {
+				upload := controllertest.Completion(r.OpenUpload("a", 1<<20), disk(n), digest.Of([]byte{byte(n)}))
+				upload.Data, upload.Stored = 1<<20, stored
+				r.Do(upload)
+				r.Do(&command.VersionPut{Version: r.version(n, "")})
+				time.Sleep(time.Second)
+			}
+			r.start(1)
+			time.Sleep(stallTime / 2)
+
+			l := r.loops[0]
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			if got := int(r.openRequests.Load()) - len(l.jobs); got != want || len(l.jobs) == 0 {
+				t.Errorf("disks of %d bytes: %d measurements beside %d jobs, want %d", stored, got, len(l.jobs), want)
+			}
+		})
+	}
+}

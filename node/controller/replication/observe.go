@@ -146,6 +146,7 @@ func (o *observer) describeMissing(r *demand, row *gallery.Replica, stored int64
 			earliest(&o.next, m.retryAt)
 		}
 	}
+	r.smallDisk = stored < smallDiskBytes
 	r.size = stored
 	if r.missing.whole {
 		r.size = r.missing.bytes
