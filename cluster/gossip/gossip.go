@@ -71,6 +71,10 @@ type Member struct {
 	Meta  Meta
 	State Alive
 	Host  string // the IP address from which it gossips
+
+	// Accused is when a dead member was declared dead. If it runs, it refutes that within seconds. It is zero for a
+	// member that has announced its own stop.
+	Accused time.Time
 }
 
 // Gossip is this node's participant in the gossip protocol. It is safe for concurrent use.
@@ -93,6 +97,7 @@ type Gossip struct {
 type namedMember struct {
 	Member
 	name, address string // in memberlist
+	leaving       bool   // it has announced its stop
 }
 
 // Start starts gossiping.
@@ -161,6 +166,7 @@ func Start(o Options) (*Gossip, error) {
 	}
 	g.keyring = conf.Keyring
 	g.stop = sync.OnceValue(func() error {
+		g.announceStop()
 		_ = g.list.Leave(leaveTimeout) // best effort: the others also detect the absence
 		return g.list.Shutdown()
 	})
@@ -227,9 +233,13 @@ func (g *Gossip) note(n *memberlist.Node, s Alive) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	id := nodeID(n.Name)
+	noted := Member{ID: id, Meta: meta, State: s, Host: n.Addr.String()}
+	if s == IsDead && !slices.ContainsFunc(g.seen[id], func(m namedMember) bool { return m.leaving }) {
+		noted.Accused = time.Now()
+	}
 	names := slices.DeleteFunc(g.seen[id], func(m namedMember) bool { return m.name == n.Name || m.State != IsAlive })
 	if s == IsAlive || len(names) == 0 {
-		names = append(names, namedMember{Member{id, meta, s, n.Addr.String()}, n.Name, n.Address()})
+		names = append(names, namedMember{Member: noted, name: n.Name, address: n.Address()})
 	}
 	g.seen[id] = names
 }

@@ -62,6 +62,7 @@ func TestMembersLearnOfEachOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "b's leave at a", func() bool { return a.State("b") == IsDead })
+	eventually(t, "b's announcement at a", func() bool { return a.Member("b").Accused.IsZero() })
 }
 
 func TestWrongKeyIsRefused(t *testing.T) {

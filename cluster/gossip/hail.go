@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"encoding/json"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -12,6 +13,8 @@ type hail struct {
 	From  string `json:"from"`
 	To    string `json:"to"` // the address may have passed to another node
 	Reply bool   `json:"reply,omitempty"`
+
+	Leaving bool `json:"leaving,omitempty"` // the sender stops, and wants no answer
 }
 
 // Hail asks a live member whether it runs. It does not wait: Options.OnReply gets the answer, if one arrives.
@@ -19,6 +22,23 @@ func (g *Gossip) Hail(node string) { g.sendHail(hail{From: g.self.Node, To: node
 
 // AnswerHails sets whether this node replies to Hail. It does not at first.
 func (g *Gossip) AnswerHails(on bool) { g.answers.Store(on) }
+
+// announceStop tells the members that this node stops, because memberlist reports a leave like a failure.
+func (g *Gossip) announceStop() {
+	for _, m := range g.Members() {
+		g.sendHail(hail{From: g.self.Node, To: m.ID, Leaving: true})
+	}
+}
+
+// noteLeaving records a member's announcement, which may arrive before or after memberlist's report.
+func (g *Gossip) noteLeaving(node string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i := range g.seen[node] {
+		g.seen[node][i].leaving = true
+		g.seen[node][i].Accused = time.Time{}
+	}
+}
 
 func (g *Gossip) sendHail(h hail) {
 	to := g.named(h.To)
@@ -36,6 +56,8 @@ func (g *Gossip) receiveHail(message []byte) bool {
 		return false
 	}
 	switch {
+	case h.Leaving:
+		g.noteLeaving(h.From)
 	case h.Reply && g.onReply != nil:
 		g.onReply(h.From)
 	case !h.Reply && g.answers.Load():

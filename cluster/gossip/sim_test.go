@@ -74,6 +74,9 @@ func TestLivenessFollowsPartition(t *testing.T) {
 		within(t, 10*time.Second, "everyone at c", sees("c", IsAlive, "a", "b", "c"))
 		n.Isolate(ips["c"])
 		within(t, 2*time.Minute, "c's death at a", sees("a", IsDead, "c"))
+		if all["a"].Member("c").Accused.IsZero() {
+			t.Error("c's death is taken for an announced stop")
+		}
 		within(t, 2*time.Minute, "the others' death at c", sees("c", IsDead, "a", "b"))
 		n.HealAll()
 		join() // nodes periodically rejoin missing members

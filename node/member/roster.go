@@ -2,12 +2,16 @@ package member
 
 import (
 	"slices"
+	"time"
 
 	"loggia/cluster/gossip"
 	"loggia/gallery"
 	"loggia/node/links"
 	"loggia/node/raftclient"
 )
+
+// refuteTime is how long a running node may need to refute that it is dead.
+const refuteTime = 5 * time.Second
 
 // Gossip is the part of *gossip.Gossip that a Roster needs.
 type Gossip interface {
@@ -62,7 +66,8 @@ func (r Roster) Reaches(id gallery.NodeID) bool {
 }
 
 // Missing reports whether an operator is told that a node is down. Unlike Alive, it also counts a node that gossip has
-// not heard of, and one whose links are down and of which nobody has heard for 20 seconds.
+// not heard of, and one whose links are down and of which nobody has heard for 20 seconds. It does not count one that
+// may be about to refute its death.
 func (r Roster) Missing(id gallery.NodeID) bool { return r.Shown(id) != gossip.IsAlive }
 
 // Shown returns a node's state for the list of members. A missing node is dead or unknown.
@@ -70,7 +75,19 @@ func (r Roster) Shown(id gallery.NodeID) gossip.Alive {
 	if r.isSilent(id) {
 		return gossip.IsDead
 	}
-	return r.Gossip.Member(string(id)).State
+	m := r.Gossip.Member(string(id))
+	if time.Since(m.Accused) < refuteTime && r.seemsToRun(id) {
+		return gossip.IsAlive // a node that returns from an outage declares those dead that it suspected meanwhile
+	}
+	return m.State
+}
+
+// seemsToRun reports whether this node has heard of another lately, or knows of no link to it that is down.
+func (r Roster) seemsToRun(id gallery.NodeID) bool {
+	if time.Since(r.Links.LastHeard(id)) < maxGap {
+		return true
+	}
+	return !slices.ContainsFunc(r.Links.Failures(), func(l links.Ends) bool { return l.To == id })
 }
 
 func (r Roster) inGossip(id gallery.NodeID) bool {

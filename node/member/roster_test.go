@@ -2,6 +2,7 @@ package member
 
 import (
 	"testing"
+	"time"
 
 	"loggia/cluster/gossip"
 	"loggia/gallery"
@@ -55,5 +56,31 @@ func TestRequestsOverrideGossip(t *testing.T) {
 	r.Links.Succeeded("2", 0)
 	if r.Reaches("1") || !r.Reaches("2") {
 		t.Error("gossip decides for links that were used")
+	}
+}
+
+func TestAccusedNodeMayRefute(t *testing.T) {
+	for name, c := range map[string]struct {
+		accused                  time.Time
+		heard, linkDown, missing bool
+	}{
+		"it responds":               {accused: time.Now(), heard: true},
+		"its links are idle":        {accused: time.Now()},
+		"its link is down":          {accused: time.Now(), linkDown: true, missing: true},
+		"it has not refuted":        {accused: time.Now().Add(-refuteTime), heard: true, missing: true},
+		"it has announced its stop": {heard: true, missing: true},
+	} {
+		members := gossiped{{State: gossip.IsAlive}, {State: gossip.IsDead, Accused: c.accused}}
+		r := Roster{Self: "0", Gossip: members, Inquiry: &Inquiry{}}
+		r.Links = links.New(r.Self, r)
+		if c.heard {
+			r.Links.Succeeded("1", 0)
+		}
+		if c.linkDown {
+			r.Links.Failed("1", gallery.ErrUnavailable)
+		}
+		if got := r.Missing("1"); got != c.missing {
+			t.Errorf("%s: Missing is %t", name, got)
+		}
 	}
 }
