@@ -14,7 +14,8 @@ import (
 	"loggia/node/raftclient"
 )
 
-// A replica is stuck if requests for it have failed, and it has not grown by stuckBytes for stuckTimeout.
+// A replica is stuck if requests for it have failed, and it has not grown by stuckBytes for stuckTimeout. An attempt that
+// waits for its store cannot grow, so that time counts only after an attempt has failed.
 const (
 	stuckTimeout = 80 * time.Second
 	stuckBytes   = 256 << 10
@@ -41,6 +42,7 @@ type progressMark struct {
 	reached time.Time
 	retries int    // of the running attempt, at the last check
 	failure string // the latest since then, if any
+	aborted bool   // an attempt has failed since then
 }
 
 // isQueued reports whether a replica could be retried, but waits while others grow. Its last error then says nothing
@@ -77,6 +79,9 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 			s.advanced = mark.reached
 		case r.Claim == nil:
 			mark.failure = r.LastError
+			mark.aborted = true
+		case d.Store.Mostly && !mark.aborted:
+			mark = progressMark{bytes: mark.bytes, reached: time.Now()}
 		case d.Retries > mark.retries:
 			mark.failure = "requests to " + cmp.Or(d.Source, "the source") + " fail or stall"
 		}

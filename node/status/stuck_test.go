@@ -1,0 +1,54 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
+	"loggia/testing/harness/bubble"
+)
+
+// replicaState is a state whose view a test replaces.
+type replicaState struct {
+	raftclient.State
+	view *state.View
+}
+
+func (s *replicaState) View() *state.View { return s.view }
+
+func TestSlowStoreDoesNotMakeAReplicaStuck(t *testing.T) {
+	for name, c := range map[string]struct{ waitsForStore, attemptFailed, stuck bool }{
+		"it waits for its source":       {stuck: true},
+		"it waits for its store":        {waitsForStore: true},
+		"an earlier attempt has failed": {waitsForStore: true, attemptFailed: true, stuck: true},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			rows := &replicaState{}
+			s := &StuckReplicas{Region: "a", State: rows, Own: NewRegistry(steady.System{}), Clock: steady.System{}}
+			check := func(r gallery.Replica) (stuck bool) {
+				r.Key = gallery.ReplicaKey{Disk: "disk", Region: "a", Slot: 1}
+				rows.view = stateWith(t, func(tx *state.Tx) { state.Put(tx, &r) })
+				return len(s.Problems()) > 0
+			}
+			running := gallery.Replica{Claim: &gallery.Claim{Node: "self", Epoch: 1}}
+			check(running)
+			if c.attemptFailed {
+				check(gallery.Replica{LastError: "the store does not respond"})
+			}
+
+			transfer := s.Own.Begin(Key{"disk", 1})
+			transfer.Set(Report{Retries: 1})
+			check(running)
+			if c.waitsForStore {
+				transfer.Store.Begin()
+			}
+			time.Sleep(stuckTimeout)
+			if got := check(running); got != c.stuck {
+				t.Errorf("%s: stuck is %t", name, got)
+			}
+		})
+	}
+}
