@@ -49,6 +49,8 @@ type FrameParams struct {
 	Links   bool  // the receiver accepts presigned URLs
 	Base    *Base // nil: the receiver accepts no deltas
 	Repair  bool  // the chunks may come from any repository of the disk's domain
+
+	Measurement bool // the request only compares manifests, so it does not queue behind the disk's data
 }
 
 // Limiter enforces the bandwidth limits on what a Client receives.
@@ -77,6 +79,16 @@ func classOf(ctx context.Context) pace.Class {
 	return pace.Normal
 }
 
+type measurementKey struct{}
+
+// WithMeasurement marks a context's requests as those of a manifest comparison that runs beside the disk's transfer.
+// A sender with a small bandwidth limit would otherwise serve them only after the transfer's earlier requests.
+func WithMeasurement(ctx context.Context) context.Context {
+	return context.WithValue(ctx, measurementKey{}, true)
+}
+
+func isMeasurement(ctx context.Context) bool { return ctx.Value(measurementKey{}) != nil }
+
 // The headers of a request for frames. A node that does not know them treats all requests equally.
 const (
 	classHeader  = "Loggia-Class"
@@ -86,6 +98,8 @@ const (
 	serialHeader = "Loggia-Serial"
 	linksHeader  = "Loggia-Links"
 	repairHeader = "Loggia-Repair"
+
+	measurementHeader = "Loggia-Measurement"
 )
 
 func (a FrameParams) header() http.Header {
@@ -101,6 +115,9 @@ func (a FrameParams) header() http.Header {
 	}
 	if a.Repair {
 		h[repairHeader] = []string{"1"}
+	}
+	if a.Measurement {
+		h[measurementHeader] = []string{"1"}
 	}
 	a.Base.addTo(h)
 	return h
@@ -120,6 +137,8 @@ func readFrameParams(r *http.Request) FrameParams {
 		Links:   r.Header.Get(linksHeader) == "1",
 		Repair:  r.Header.Get(repairHeader) == "1",
 		Sharers: Sharers{number(partHeader, Whole), number(nodesHeader, 1), number(shareHeader, 0), number(serialHeader, 0)}.Valid(),
+
+		Measurement: r.Header.Get(measurementHeader) == "1",
 	}
 }
 

@@ -32,10 +32,14 @@ func TestSenderReceivesClassAndShare(t *testing.T) {
 	for _, want := range []FrameParams{
 		{Disk: disk, Class: pace.Low, Sharers: Sharers{Part: 1, Nodes: 2, Share: 3, Serial: 4}},
 		{Disk: disk, Class: pace.Normal, Sharers: Sharers{Part: 500, Nodes: 1}},
+		{Disk: disk, Class: pace.Normal, Sharers: Sharers{Part: 500, Nodes: 1}, Measurement: true},
 		{Disk: disk, Class: pace.High, Sharers: Sharers{Part: Whole, Nodes: maxNodes, Share: Millionths}},
 	} {
 		c.Limiter = sharing{want.Sharers}
 		ctx := WithClass(t.Context(), func() pace.Class { return want.Class })
+		if want.Measurement {
+			ctx = WithMeasurement(ctx)
+		}
 		if _, err := c.Frames(ctx, member, disk, buffer.New(8<<20), []chunk.ID{{1}}, func([]replicate.Arrived) error { return nil }); err != nil {
 			t.Fatal(err)
 		}

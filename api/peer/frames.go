@@ -46,6 +46,7 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FramePa
 	}
 
 	params.Class = classOf(ctx)
+	params.Measurement = isMeasurement(ctx)
 	params.Sharers = Sharers{Part: Whole, Nodes: 1}
 	params.Links = params.Base == nil && !params.Repair && c.unlimited(node) && c.directReads.allowed(node)
 	a := &frameRequest{c: c, node: node, pool: pool, room: room, fn: fn, params: params}

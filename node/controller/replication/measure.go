@@ -137,6 +137,7 @@ func (l *Loop) measure(ctx context.Context, wanted []*demand, work *sync.WaitGro
 // startMeasurement compares a replica's manifest with its repository in the background. l.mu is held.
 func (l *Loop) startMeasurement(ctx context.Context, r *demand, m *measurement, work *sync.WaitGroup) {
 	m.stop()
+	ctx = peer.WithMeasurement(ctx)
 	ctx, cancel := context.WithCancel(peer.WithClass(ctx, func() pace.Class { return classOf(r.rank) }))
 	t := newTally(l.Poke)
 	m.tally = t

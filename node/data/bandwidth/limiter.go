@@ -98,7 +98,7 @@ func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.FrameP
 		return peer.Way{Writer: w, Free: true, Done: func() {}}, nil
 	}
 	s.recordReceiver(to, r.Sharers, 1)
-	f := s.pacer.Flow(string(to)+" "+string(r.Disk), r.Class, nodeOut, regionOut, pairTo(region), arriveAt(to))
+	f := s.pacer.Flow(string(to)+" "+flowName(r), r.Class, nodeOut, regionOut, pairTo(region), arriveAt(to))
 	leave, err := f.Enter(ctx)
 	if err != nil {
 		f.Close()
@@ -116,6 +116,15 @@ func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.FrameP
 	}, nil
 }
 
+// flowName names the transfer that a request belongs to. A measurement has its own stream slots, because each response
+// with the disk's data can hold one for longer than the measurement waits.
+func flowName(r peer.FrameParams) string {
+	if r.Measurement {
+		return string(r.Disk) + " measurement"
+	}
+	return string(r.Disk)
+}
+
 // Free implements peer.Limiter.
 func (s *Limiter) Free(from gallery.NodeID) bool {
 	region := s.remoteRegion(from)
@@ -131,7 +140,7 @@ func (s *Limiter) Arriving(ctx context.Context, from gallery.NodeID, r peer.Fram
 	if s.remoteRegion(from) == "" {
 		return body, func() {}
 	}
-	f := s.pacer.Flow(string(r.Disk), r.Class, nodeIn, regionIn)
+	f := s.pacer.Flow(flowName(r), r.Class, nodeIn, regionIn)
 	return pace.NewReader(ctx, s.counting(from, body), f), f.Close
 }
 

@@ -101,3 +101,21 @@ func TestStreamSlots(t *testing.T) {
 		ways[1].Done()
 	})
 }
+
+func TestMeasurementDoesNotQueueBehindItsDisk(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r := newHarness(t, 1)
+		defer r.end()
+		r.limit(gallery.LimitKey{From: "a", To: "b"}, mb)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		for _, measurement := range []bool{false, false, true} {
+			params := peer.FrameParams{Disk: "d", Sharers: soleSource, Measurement: measurement}
+			w, err := r.of(node(1)).Outgoing(ctx, node(3), params, &sink{})
+			if err != nil {
+				t.Fatalf("%+v: %v", params, err)
+			}
+			defer w.Done()
+		}
+	})
+}
