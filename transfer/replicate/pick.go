@@ -313,15 +313,32 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 			continue
 		}
 
-		transferTime, known := s.speed.transferTime(p.stored)
-		if !known {
-			transferTime = unmeasuredTimeout / overdueFactor
-		}
+		transferTime := d.expectedTime(s, p.stored)
 		if took > max(minOverdue, overdueFactor*transferTime) && f.left(took) > overdueFactor*transferTime {
 			return p
 		}
 	}
 	return nil
+}
+
+// expectedTime estimates how long a new request to s takes for this many bytes. The cached rate may be missing, or date
+// from a faster link, so s counts as no faster than its running requests and its last complete one have been.
+func (d *dispatcher) expectedTime(s *sourceState, bytes int64) time.Duration {
+	cached, known := s.speed.transferTime(bytes)
+	if !known {
+		cached = unmeasuredTimeout / overdueFactor
+	}
+	received, took := s.lastBytes, s.lastAge
+	for f := range d.requests {
+		if f.from == s {
+			received += f.bytes.Load() + frame.DefaultTarget // most of its next frame may have arrived
+			took += d.age(f)
+		}
+	}
+	if received == 0 {
+		return cached
+	}
+	return max(cached, time.Duration(float64(took)*float64(bytes)/float64(received)))
 }
 
 // stranded reports whether all requests for a piece went to unmeasured sources that have sent nothing for

@@ -241,6 +241,8 @@ func (d *dispatcher) recordOutcome(l requestResult) {
 		l.from.speed.recordTransfer(bytes/l.connections, l.took, sourceSet.now())
 		if bytes >= minSampleBytes {
 			d.usualDuration += (l.took - d.usualDuration) / 4
+			l.from.lastBytes = bytes
+			l.from.lastAge = d.age(l.request)
 		}
 		return
 	}

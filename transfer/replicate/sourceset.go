@@ -47,6 +47,10 @@ type sourceState struct {
 	// Owned by the dispatcher.
 	inFlight int
 	ended    bool // at least one request to it has ended
+
+	// Of its last successful request with at least minSampleBytes. Also owned by the dispatcher.
+	lastBytes int64
+	lastAge   time.Duration
 }
 
 // sourceSet tracks which sources are usable. It is safe for concurrent use.
