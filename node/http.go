@@ -35,6 +35,7 @@ import (
 	"loggia/node/controller/importer"
 	"loggia/node/data/download"
 	"loggia/node/data/feeds"
+	"loggia/node/data/usage"
 	"loggia/node/member"
 	"loggia/node/operatortoken"
 	"loggia/node/router"
@@ -90,6 +91,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	}
 
 	managed := p.services.ForV1()
+	managed.Meter = usage.Reporter{Self: n.id.Node, State: n.machine, Meter: p.meter, Peers: n.peers, Roster: n.roster}
 	managed.Takeover = r.catalogs
 	managed.Adoption = &takeover.Disks{
 		Self:    n.id.Node,

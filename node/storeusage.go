@@ -8,11 +8,10 @@ import (
 	"loggia/node/data/usage"
 )
 
-// meterStores lets the list of stores show how much they hold.
+// meterStores creates the meter of this node's stores.
 func (n *Node) meterStores(p *parts) {
 	p.meter = usage.NewMeter(n.machine, p.region.repos)
 	n.life.onStop("store usage", p.meter.Close)
-	p.services.Meter = usage.Reporter{Self: n.id.Node, State: n.machine, Meter: p.meter, Peers: n.peers, Roster: n.roster}
 }
 
 // serveStoredBytes lets the members of the cluster ask this node's meter.

@@ -28,8 +28,6 @@ type Services struct {
 	Cluster     *Cluster
 	Usage       *Usage
 	Activity    *Activity
-
-	Meter manage.StoreMeter // set by a node, once it has its stores
 }
 
 // New returns the services of one node. All are safe for concurrent use.
@@ -142,7 +140,6 @@ func (s Services) ForV1() manage.Services {
 		Roles:     s.Roles,
 		Usage:     s.Usage,
 		Activity:  s.Activity,
-		Meter:     s.Meter,
 	}
 }
 
