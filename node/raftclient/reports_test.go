@@ -23,7 +23,7 @@ import (
 )
 
 // leaderOnly lists the code in package node that runs only on the leader, or on a stopped node.
-var leaderOnly = []string{"bootstrap.go", "auth/tokens/leader.go", "controller/controllertest/", "controller/leader/",
+var leaderOnly = []string{"bootstrap.go", "clustertime.go", "auth/tokens/leader.go", "controller/controllertest/", "controller/leader/",
 	"member/joining.go", "member/rotation.go", "operatortoken/issuer.go", "raftclient/clockguard.go", "recovery/", "service/",
 	"controller/cataloger/compare.go", // it only computes the id of a signature, and proposes nothing
 }
