@@ -64,6 +64,9 @@ func (n *Node) problem(kind *health.Kind, detail, advice string) v1.Problem {
 const (
 	// followerTimeout is how long a follower may be behind without receiving anything.
 	followerTimeout = time.Minute
+	// catchUpTime is how long a follower that has found a leader again may stay behind before that is a problem. The
+	// leader's backoff alone can delay its entries by 10 seconds.
+	catchUpTime = 30 * time.Second
 	// commitWarning is how long a leader may be unable to commit before that is reported as a problem. If the stall
 	// lasts longer, the leader eventually gives up its leadership.
 	commitWarning   = 20 * time.Second
@@ -77,6 +80,8 @@ const (
 type raftProgress struct {
 	n        *Node
 	badLinks atomic.Value // string: the voters that failed the last link test; see testLinks
+
+	lastLeaderless atomic.Pointer[time.Time] // of the checks for problems
 }
 
 // Stalled returns an error if this node is a follower that knows a leader, but for followerTimeout has neither received
@@ -103,7 +108,9 @@ func (r *raftProgress) Problems() (out []v1.Problem) {
 	add := func(kind *health.Kind, detail string) {
 		out = append(out, r.n.problem(kind, detail, linkAdvice))
 	}
-	if err := r.Stalled(); err != nil {
+	_, known := r.n.raft.Leader()
+	catchingUp := r.isCatchingUp(known, time.Now())
+	if err := r.Stalled(); err != nil && !catchingUp {
 		add(health.FollowerStalled, err.Error())
 	}
 	if stalled := r.n.raft.raft.Progress().Stalled; stalled >= commitWarning {
@@ -114,6 +121,16 @@ func (r *raftProgress) Problems() (out []v1.Problem) {
 			r.n.id.Region, voters))
 	}
 	return out
+}
+
+// isCatchingUp records whether the node knows a leader, and reports whether it has known none within catchUpTime. The
+// outage then explains why it is behind.
+func (r *raftProgress) isCatchingUp(leaderKnown bool, now time.Time) bool {
+	if !leaderKnown {
+		r.lastLeaderless.Store(&now)
+	}
+	last := r.lastLeaderless.Load()
+	return last != nil && now.Sub(*last) < catchUpTime
 }
 
 // testLinks tests this node's network links to the other voters after it has given up leadership because it could not
