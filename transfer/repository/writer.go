@@ -205,7 +205,7 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 		switch {
 		case len(p.frames) > 0:
 			w.send(p)
-		case p.isSmall(): // it was opened for a smaller frame
+		case p.small: // it was opened for a smaller frame
 			delete(w.filling, p.stream)
 			w.drop(p)
 		default:

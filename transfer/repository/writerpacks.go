@@ -27,9 +27,8 @@ type openPack struct {
 	dir    *pack.Directory
 	object []byte // points into buf
 	listed bool   // a local segment lists it already
+	small  bool   // its buffer is from the pool's reserve
 }
-
-func (p *openPack) isSmall() bool { return len(p.buf.Bytes()) == smallBuffer }
 
 // openPack opens a pack for a frame of the stream unless one is being filled. It may wait for a slot and for memory.
 func (w *Writer) openPack(ctx context.Context, s stream, frameSize int) error {
@@ -66,6 +65,7 @@ func (w *Writer) openPack(ctx context.Context, s stream, frameSize int) error {
 	p := &openPack{
 		stream:  s,
 		extra:   extra,
+		small:   len(buf.Bytes()) == smallBuffer,
 		buf:     buf,
 		builder: pack.New(buf.Bytes(), s.kind, len(buf.Bytes())-directoryRoom),
 		opened:  time.Now(),
@@ -166,9 +166,41 @@ func (w *Writer) allocate(ctx context.Context, size, frameSize int) (*buffer.Buf
 	}
 	w.mu.Unlock()
 	if w.stats.stored.Load() < smallWrite && frameSize <= smallBuffer-directoryRoom {
-		return w.opts.Pool.GetOrReserve(ctx, size, smallBuffer)
+		return w.allocateOrReserve(ctx, size)
 	}
 	return w.opts.Pool.Get(ctx, size)
+}
+
+// allocateOrReserve returns a buffer from the pool or from its reserve. A Writer has only one data pack in the reserve at
+// a time, because a large write also begins with little data, and would otherwise take all of it.
+func (w *Writer) allocateOrReserve(ctx context.Context, size int) (*buffer.Buffer, error) {
+	if earlier := w.smallDataPack(); earlier != nil && size == dataBuffer {
+		untilWritten, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go func() {
+			select {
+			case <-earlier.done:
+				cancel()
+			case <-untilWritten.Done():
+			}
+		}()
+		if buf, err := w.opts.Pool.Get(untilWritten, size); err == nil || untilWritten.Err() == nil {
+			return buf, err
+		}
+	}
+	return w.opts.Pool.GetOrReserve(ctx, size, smallBuffer)
+}
+
+// smallDataPack returns the open data pack whose buffer is from the pool's reserve, or nil.
+func (w *Writer) smallDataPack() *openPack {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	for p := range w.open {
+		if p.stream.kind == pack.Data && p.small {
+			return p
+		}
+	}
+	return nil
 }
 
 // send removes a non-empty pack from w.filling and starts its upload. The caller must hold w.mu.
