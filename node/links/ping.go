@@ -184,6 +184,7 @@ func (t *Table) plan(v View) {
 		l.due = true
 	}
 	t.forgetLocked(v.Members)
+	t.publishLocked() // a real request can end an outage, and a sole voter may then have nobody to ping
 }
 
 // forgetLocked drops what concerns former members. A node that has just joined keeps its row, which may arrive first.

@@ -133,3 +133,22 @@ func TestEarlierReleaseVouchesByItsRow(t *testing.T) {
 		}
 	})
 }
+
+func TestSoleVoterSharesARecoveryThatNoPingHasSeen(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		table := New("A", &meshNode{})
+		view := View{Members: []Member{{ID: "A", Voter: true}, {ID: "x"}}, Leader: "A"}
+		sharesFailure := func() bool {
+			table.plan(view)
+			return table.rows["A"].links["x"].State == Down
+		}
+		table.Failed("x", errors.New("connection refused"))
+		if !sharesFailure() {
+			t.Error("the failure is not shared")
+		}
+		table.Succeeded("x", 0)
+		if sharesFailure() {
+			t.Error("the failure is still shared")
+		}
+	})
+}
