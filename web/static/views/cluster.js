@@ -57,10 +57,14 @@ async function loadUsage() {
 
 /** @param {StoreUsage} [usage] */
 function stored(usage) {
-  if (!usage) return detail('Unknown');
-  const { storedBytes, measured, note, imageDataBytes } = usage;
-  return [storedBytes === undefined ? 'Unknown' : bytes(storedBytes), detail(`for ${bytes(imageDataBytes)} of image data`),
-    note && prose(detail(measured ? `Measured ${ago(measured)}; ${note}` : note))];
+  return [detail(usage?.storedBytes === undefined ? 'Stored size unknown' : `${bytes(usage.storedBytes)} stored`),
+    usage && detail(`${bytes(usage.imageDataBytes)} of image data`)];
+}
+
+/** @param {StoreUsage} [usage] */
+function usageNote(usage) {
+  if (!usage?.note) return null;
+  return prose(detail(usage.measured ? `Size measured ${ago(usage.measured)}; ${usage.note}` : `Size unknown: ${usage.note}`));
 }
 
 /** @param {Store} store */
@@ -92,18 +96,18 @@ function stores({ regions }, usage) {
   const urgency = (/** @type {Store} */ store) => (store.state === 'ok' ? Number(freeFraction(store) < LOW_SPACE) : 2);
   return listCard({
     title: 'Stores',
-    columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Stored', 'Space'],
+    columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Space'],
     items: regions.flatMap((region) => region.stores.map((store) => ({ ...store, region: region.name }))).sort((a, b) => urgency(b) - urgency(a)),
     texts: (store) => [store.region, store.name, store.zone, store.state, `${store.region}/${store.name}`],
     row: (store) => [
       store.region, store.name, store.zone ?? '–', `${store.class}, ${store.kind}`,
       [badge(store.state === 'ok' ? 'ok' : 'bad', store.state), store.draining && badge('warn', 'draining'),
-        store.reason && prose(detail(store.reason))],
-      stored(usage.get(`${store.region}/${store.name}`)),
-      store.totalBytes
+        store.reason && prose(detail(store.reason)), usageNote(usage.get(`${store.region}/${store.name}`))],
+      [store.totalBytes
         ? [bar(freeFraction(store) < LOW_SPACE ? 'warn' : 'info', 'Used space', 1 - freeFraction(store)),
           detail(`${bytes(store.freeBytes)} free of ${bytes(store.totalBytes)}`)]
         : detail('Not reported'),
+      stored(usage.get(`${store.region}/${store.name}`))],
     ],
     whenEmpty: empty('No stores', 'Add one under stores: in the configuration of a node.'),
   });
