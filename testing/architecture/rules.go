@@ -39,6 +39,7 @@ var owners = []owner{
 	{"github.com/hashicorp/vault/api", []string{"node/data/keyring"}, "only the keyring talks to key providers"},
 	{"github.com/pires/go-proxyproto", []string{"cluster/port"}, "only the port sees a connection before TLS"},
 	{"github.com/ProtonMail/go-crypto", []string{"internal/pgp"}, "one place decides which signatures count"},
+	{"filippo.io/age", []string{"internal/agefile"}, "one place decides which keys are accepted, and keeps them out of errors"},
 	{"golang.org/x/oauth2", []string{"api/login"}, "the client has one implementation of user login"},
 	{"github.com/spf13/cobra", []string{"cmd/loggia/internal"}, "only the CLI handles flags"},
 	{"golang.org/x/term", []string{"cmd/loggia/internal"}, "only the CLI uses the terminal"},

@@ -1,0 +1,89 @@
+package agefile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+)
+
+const magic = "age-encryption.org/"
+
+// Errors of Open.
+var (
+	ErrNoIdentity    = errors.New("the file is encrypted")
+	ErrWrongIdentity = errors.New("none of the private keys opens the file")
+)
+
+// Encrypt encrypts what fill writes. The result opens this one file and no other, so that a writer without a private key
+// can verify what it wrote.
+func (r Recipients) Encrypt(w io.Writer, fill func(io.Writer) error) (Identity, error) {
+	if r.Empty() {
+		return Identity{}, errors.New("encrypt: no recipients")
+	}
+	first := &fileKeyRecorder{Recipient: r.keys[0]}
+	plain, err := age.Encrypt(w, append([]age.Recipient{first}, r.keys[1:]...)...)
+	if err != nil {
+		return Identity{}, err
+	}
+	if err := fill(plain); err != nil {
+		return Identity{}, err // without the final chunk, no reader takes the file for complete
+	}
+	return Identity{age.NewInjectedFileKeyIdentity(first.fileKey)}, plain.Close()
+}
+
+// fileKeyRecorder keeps the symmetric key that its recipient wraps.
+type fileKeyRecorder struct {
+	age.Recipient
+	fileKey []byte
+}
+
+// WrapWithLabels implements age.RecipientWithLabels, which age prefers to Wrap.
+func (r *fileKeyRecorder) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string, error) {
+	r.fileKey = bytes.Clone(fileKey)
+	if labeled, ok := r.Recipient.(age.RecipientWithLabels); ok {
+		return labeled.WrapWithLabels(fileKey)
+	}
+	stanzas, err := r.Wrap(fileKey)
+	return stanzas, nil, err
+}
+
+func isEncrypted(start []byte) bool {
+	return bytes.HasPrefix(start, []byte(magic)) || bytes.HasPrefix(start, []byte(armor.Header))
+}
+
+// Open returns the content of a file, which it decrypts if the file is encrypted. Reading fails where an encrypted file is
+// damaged or truncated.
+func Open(r io.Reader, identities ...Identity) (content io.Reader, encrypted bool, err error) {
+	buffered := bufio.NewReader(r)
+	start, err := buffered.Peek(len(armor.Header))
+	switch {
+	case err != nil && err != io.EOF:
+		return nil, false, err
+	case !isEncrypted(start):
+		return buffered, false, nil
+	case len(identities) == 0:
+		return nil, true, ErrNoIdentity
+	}
+
+	content = buffered
+	if string(start) == armor.Header {
+		content = armor.NewReader(buffered)
+	}
+	var keys []age.Identity
+	for _, identity := range identities {
+		keys = append(keys, identity.key)
+	}
+	content, err = age.Decrypt(content, keys...)
+	if errors.As(err, new(*age.NoIdentityMatchError)) {
+		return nil, true, ErrWrongIdentity
+	}
+	if err != nil {
+		return nil, true, fmt.Errorf("the encrypted file is damaged or unreadable: %w", err)
+	}
+	return content, true, nil
+}
