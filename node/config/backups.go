@@ -3,6 +3,8 @@ package config
 import (
 	"path/filepath"
 	"time"
+
+	"loggia/internal/agefile"
 )
 
 // Backups configures scheduled backups of the cluster state. They are off without a destination.
@@ -11,6 +13,13 @@ type Backups struct {
 	S3        *S3           `yaml:"s3"`        // bucket and prefix to write backups to
 	Interval  time.Duration `yaml:"interval"`  // time between backups; default 6h
 	Keep      int           `yaml:"keep"`      // number of backups to keep; default 28
+
+	Encryption *BackupEncryption `yaml:"encryption"` // encrypts the backups in the format of the age tool; default off
+}
+
+// BackupEncryption names the keys that open scheduled backups. The node needs none of the private keys.
+type BackupEncryption struct {
+	Recipients []string `yaml:"recipients"` // age public keys (age1...); each of their private keys opens a backup
 }
 
 // Enabled reports whether a destination is set.
@@ -50,6 +59,11 @@ func (b Backups) validate(dataDir string, bad func(string, string, ...any)) {
 	}
 	if b.S3 != nil {
 		b.S3.validateEncryption("backups.s3", bad)
+	}
+	if b.Encryption != nil {
+		if _, err := agefile.ParseRecipients(b.Encryption.Recipients); err != nil {
+			bad("backups.encryption.recipients", "%v", err)
+		}
 	}
 	if b.Interval < time.Second {
 		bad("backups.interval", "%v: must be at least 1s", b.Interval)

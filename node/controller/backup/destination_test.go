@@ -21,7 +21,7 @@ func TestBucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, size := range []int{7, 20 << 20} { // one request, and several parts
-		name, data := file{"0123abcd", time.Now(), uint64(size), "00000000"}.name(), bytes.Repeat([]byte("backups"), size/7)
+		name, data := file{cluster: "0123abcd", time: time.Now(), index: uint64(size), topology: "00000000"}.name(), bytes.Repeat([]byte("backups"), size/7)
 		if err := d.write(ctx, name, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
 			t.Fatal(err)
 		}

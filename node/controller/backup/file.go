@@ -15,7 +15,8 @@ import (
 
 const timeLayout = "20060102t150405z"
 
-var fileName = regexp.MustCompile(`^loggia-([0-9a-f]{8})-(\d{8}t\d{6}z)-(\d+)-([0-9a-f]{8})\.backup$`)
+var fileName = regexp.MustCompile(`^loggia-([0-9a-f]{8})-(\d{8}t\d{6}z)-(\d+)-([0-9a-f]{8})` +
+	`(?:\.backup|-([0-9a-f]{8})-([0-9a-f]{16})\.backup\.age)$`)
 
 // file is a backup. Its name holds all that the schedule needs, so the schedule survives restarts and is shared by
 // the nodes that write to one destination.
@@ -24,10 +25,20 @@ type file struct {
 	time     time.Time
 	index    uint64
 	topology string
+
+	// These are empty for a plain backup.
+	recipients string // the fingerprint of the public keys
+	checksum   string // of the encrypted bytes, by which a node without a private key detects damage
 }
 
+func (f file) encrypted() bool { return f.recipients != "" }
+
 func (f file) name() string {
-	return fmt.Sprintf("loggia-%s-%s-%d-%s.backup", f.cluster, f.time.UTC().Format(timeLayout), f.index, f.topology)
+	stem := fmt.Sprintf("loggia-%s-%s-%d-%s", f.cluster, f.time.UTC().Format(timeLayout), f.index, f.topology)
+	if f.encrypted() {
+		return fmt.Sprintf("%s-%s-%s.backup.age", stem, f.recipients, f.checksum)
+	}
+	return stem + ".backup"
 }
 
 // filesOf returns the backups of a cluster, oldest first. The Raft index orders them, because clocks can jump.
@@ -40,7 +51,7 @@ func filesOf(cluster string, names []string) (files []file) {
 		// If either is invalid, the name does not survive the round trip.
 		written, _ := time.Parse(timeLayout, m[2])
 		index, _ := strconv.ParseUint(m[3], 10, 64)
-		if f := (file{cluster, written, index, m[4]}); f.name() == name {
+		if f := (file{cluster, written, index, m[4], m[5], m[6]}); f.name() == name {
 			files = append(files, f)
 		}
 	}
@@ -78,6 +89,14 @@ type rotation struct {
 func rotationOf(v *state.View, keep int, interval time.Duration) rotation {
 	hold := v.ExpiryHold()
 	return rotation{keep, interval, v.Cluster().Generation, hold != nil && hold.Reason == gallery.HoldRecovery}
+}
+
+// inUse reports whether f may be the current backup of a node that shares the destination, but has other recipients than
+// own. That node would replace the file at once if it were deleted, and delete this node's in turn.
+func (r rotation) inUse(f, own file, all []file) bool {
+	later := all[slices.Index(all, f)+1:]
+	superseded := slices.ContainsFunc(later, func(other file) bool { return other.recipients == f.recipients })
+	return f.recipients != own.recipients && !superseded && own.time.Sub(f.time).Abs() < r.interval
 }
 
 // surplus returns the files beyond keep, given all files oldest first. It first takes those that follow a kept one by

@@ -20,7 +20,7 @@ func TestStrictBucket(t *testing.T) {
 	failOnce := func() {
 		server.SetRules(fakes3.Every(100, fakes3.ServerError), fakes3.ObjectLock, fakes3.Encryption("aws:kms", "alias/backups"))
 	}
-	name := file{"0123abcd", time.Now(), 1, "00000000"}.name()
+	name := file{cluster: "0123abcd", time: time.Now(), index: 1, topology: "00000000"}.name()
 	failOnce()
 	if err := d.write(ctx, name, func(w io.Writer) error { _, err := io.WriteString(w, "state"); return err }); err != nil {
 		t.Fatal(err)

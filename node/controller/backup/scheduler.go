@@ -15,6 +15,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/agefile"
 	"loggia/internal/backoff"
 	"loggia/internal/hostfs"
 	"loggia/node/config"
@@ -55,6 +56,7 @@ type Options struct {
 type Scheduler struct {
 	o           Options
 	destination destination
+	recipients  agefile.Recipients // empty for plain backups
 
 	// Only Run uses these.
 	verified   verified
@@ -77,7 +79,13 @@ func New(o Options) (*Scheduler, error) {
 		return nil, fmt.Errorf("backups.s3: %w", err)
 	}
 	status := gallery.BackupStatus{Destination: gallery.ErrorText(description), Interval: o.Config.Interval}
-	return &Scheduler{o: o, destination: d, status: status, damaged: map[string]bool{}}, nil
+	s := &Scheduler{o: o, destination: d, status: status, damaged: map[string]bool{}}
+	if o.Config.Encryption != nil {
+		if s.recipients, err = agefile.ParseRecipients(o.Config.Encryption.Recipients); err != nil {
+			return nil, fmt.Errorf("backups.encryption.recipients: %w", err)
+		}
+	}
+	return s, nil
 }
 
 // Status returns the result of the last attempt.
@@ -165,17 +173,27 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 		return newest, err
 	}
 	v := s.o.State.View()
-	next := file{fmt.Sprintf("%.8s", v.Cluster().ID), time.Now().Truncate(time.Second), v.Index(), topologyOf(v)}
+	next := file{
+		cluster:    fmt.Sprintf("%.8s", v.Cluster().ID),
+		time:       time.Now().Truncate(time.Second),
+		index:      v.Index(),
+		topology:   topologyOf(v),
+		recipients: s.recipients.Fingerprint(),
+	}
 	files := slices.DeleteFunc(filesOf(next.cluster, names), func(f file) bool { return s.damaged[f.name()] })
 
-	for ; len(files) > 0; files = files[:len(files)-1] {
-		last := files[len(files)-1]
-		if err = s.verify(ctx, last.name()); err == nil || s.unreadable && !errors.Is(err, errDamaged) {
-			newest = last
+	for i, f := range slices.Backward(files) {
+		// A backup for other keys does not replace this node's, but one that is ahead still stops it.
+		if f.recipients != next.recipients && f.index <= next.index {
+			continue
+		}
+		if err = s.verify(ctx, f); err == nil || s.unreadable && !errors.Is(err, errDamaged) {
+			newest = f
 			break
 		}
+		files = slices.Delete(files, i, i+1)
 	}
-	if len(files) == 0 {
+	if newest.time.IsZero() {
 		s.mu.Lock()
 		s.status.Last = 0
 		s.mu.Unlock()
@@ -193,16 +211,16 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 		return newest, readBackError(err)
 	}
 
-	if err := s.destination.write(ctx, next.name(), func(w io.Writer) error { return s.o.Source.Backup(ctx, w) }); err != nil {
+	if next.encrypted() {
+		next.checksum, err = s.writeEncrypted(ctx, next)
+	} else {
+		err = s.writePlain(ctx, next)
+	}
+	if err != nil {
 		return newest, err
 	}
-	if dir, ok := s.destination.(directory); ok {
-		if err := hostfs.CheckPrivate(filepath.Join(string(dir), next.name())); err != nil {
-			s.o.Log.Warn("the backup holds the cluster's secrets, and is not private", "error", err)
-		}
-	}
 
-	err = s.verify(ctx, next.name())
+	err = s.verify(ctx, next)
 	delete(s.damaged, next.name())
 	if errors.Is(err, errDamaged) { // each retry would leave another
 		return newest, errors.Join(readBackError(err), s.destination.remove(ctx, next.name()))
@@ -213,10 +231,26 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 	}
 
 	s.o.Log.Info("wrote a backup", "file", next.name())
-	for _, old := range rotationOf(v, s.o.Config.Keep, s.o.Config.Interval).surplus(append(files, next)) {
-		err = errors.Join(err, s.destination.remove(ctx, old.name()))
+	files = append(files, next)
+	rotation := rotationOf(v, s.o.Config.Keep, s.o.Config.Interval)
+	for _, old := range rotation.surplus(files) {
+		if !rotation.inUse(old, next, files) {
+			err = errors.Join(err, s.destination.remove(ctx, old.name()))
+		}
 	}
 	return next, err
+}
+
+func (s *Scheduler) writePlain(ctx context.Context, f file) error {
+	if err := s.destination.write(ctx, f.name(), func(w io.Writer) error { return s.o.Source.Backup(ctx, w) }); err != nil {
+		return err
+	}
+	if dir, ok := s.destination.(directory); ok {
+		if err := hostfs.CheckPrivate(filepath.Join(string(dir), f.name())); err != nil {
+			s.o.Log.Warn("the backup holds the cluster's secrets, and is not private", "error", err)
+		}
+	}
+	return nil
 }
 
 // errMayLag means that a backup is ahead of this node, which cannot ask a leader whether it only lags.

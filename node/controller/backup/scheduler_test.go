@@ -25,7 +25,7 @@ func TestSchedule(t *testing.T) {
 		s, dir := newState(), t.TempDir()
 		tx := s.Begin(1, 1, time.Now())
 		state.Put(tx, &gallery.Cluster{ID: "0123abcd-0000"})
-		foreign := filepath.Join(dir, file{"ffffffff", time.Now(), 1, "00000000"}.name())
+		foreign := filepath.Join(dir, file{cluster: "ffffffff", time: time.Now(), index: 1, topology: "00000000"}.name())
 		if err := errors.Join(tx.Commit(), os.WriteFile(foreign, nil, 0o600)); err != nil {
 			t.Fatal(err)
 		}
@@ -83,6 +83,7 @@ func TestSchedule(t *testing.T) {
 
 func FuzzFilesOf(f *testing.F) {
 	f.Add("loggia-0123abcd-20260101t000000z-7-00000000.backup")
+	f.Add("loggia-0123abcd-20260101t000000z-7-00000000-11111111-2222222222222222.backup.age")
 	f.Add("loggia-0123abcd-20261301t000000z-99999999999999999999999-00000000.backup")
 	f.Fuzz(func(t *testing.T, name string) {
 		if files := filesOf("0123abcd", []string{name}); len(files) > 0 && files[0].name() != name {
@@ -207,7 +208,7 @@ func TestBackupAheadOfTheNode(t *testing.T) {
 			<-time.After(time.Minute + time.Second)
 			own := b.Status().Last
 			s.change(t)
-			ahead := file{"0123abcd", time.Now(), s.View().Index() + 1, topologyOf(s.View())}.name()
+			ahead := file{cluster: "0123abcd", time: time.Now(), index: s.View().Index() + 1, topology: topologyOf(s.View())}.name()
 			if err := os.WriteFile(filepath.Join(dir, ahead), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}

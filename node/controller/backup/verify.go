@@ -16,7 +16,8 @@ var errDamaged = errors.New("is damaged")
 // verified is the backup that was last read successfully.
 type verified struct {
 	blobstore.Info
-	at time.Time
+	file file
+	at   time.Time
 }
 
 // intervals returns how often the newest backup is looked up, and how often it is read although it looks unchanged.
@@ -35,19 +36,20 @@ func (s *Scheduler) newestFailed(ctx context.Context) bool {
 	}
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
-	return s.verify(ctx, s.verified.Key) != nil
+	return s.verify(ctx, s.verified.file) != nil
 }
 
 // verify reads a backup and checks its content. It skips the read if this backup was verified recently, and its size
 // and modification time are unchanged.
-func (s *Scheduler) verify(ctx context.Context, name string) error {
+func (s *Scheduler) verify(ctx context.Context, f file) error {
+	name := f.name()
 	last := s.verified
 	s.verified = verified{}
 	s.lookedUp = time.Now()
 	info, err := s.destination.stat(ctx, name)
 	if _, again := s.intervals(); err == nil && (info.Key != last.Key || info.Size != last.Size ||
 		!info.Modified.Equal(last.Modified) || time.Since(last.at) >= again) {
-		last, err = verified{info, time.Now()}, s.read(ctx, name)
+		last, err = verified{info, f, time.Now()}, s.read(ctx, f)
 	}
 	if err == nil {
 		s.verified = last
@@ -60,15 +62,19 @@ func (s *Scheduler) verify(ctx context.Context, name string) error {
 	return err
 }
 
-func (s *Scheduler) read(ctx context.Context, name string) error {
-	body, err := s.destination.read(ctx, name)
+func (s *Scheduler) read(ctx context.Context, f file) error {
+	body, err := s.destination.read(ctx, f.name())
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 	r := &trackedReader{Reader: body}
-	if err := s.o.Source.Verify(r); err != nil && r.failure == nil {
-		return fmt.Errorf("%s %w: %w", name, errDamaged, err)
+	check := s.o.Source.Verify
+	if f.encrypted() {
+		check = f.verifyChecksum
+	}
+	if err := check(r); err != nil && r.failure == nil {
+		return fmt.Errorf("%s %w: %w", f.name(), errDamaged, err)
 	}
 	return r.failure
 }
