@@ -1,6 +1,7 @@
 package gallery
 
 import (
+	"cmp"
 	"time"
 
 	"loggia/internal/digest"
@@ -23,7 +24,7 @@ type Disk struct {
 	Table  digest.Digest `cbor:"4,keyasint,omitzero"` // digest of the frame table, from the node that ingested the disk
 	Size   int64         `cbor:"5,keyasint"`          // guest bytes
 	Data   int64         `cbor:"6,keyasint"`          // guest bytes outside holes
-	Stored int64         `cbor:"7,keyasint"`          // size of one replica in a store, in bytes
+	Stored int64         `cbor:"7,keyasint"`          // whole size of its frames; see CompressedSize and MaxTransfer
 	Kind   ContentKind   `cbor:"8,keyasint"`
 	// FlatSHA256 is the digest of all guest bytes. It is zero unless the publisher supplied or requested it.
 	FlatSHA256 digest.Digest `cbor:"9,keyasint,omitzero"`
@@ -36,7 +37,18 @@ type Disk struct {
 	// ReadBackAfter, if not zero, requests a read-back that begins after this log index, because a region that had a
 	// replica is being removed.
 	ReadBackAfter uint64 `cbor:"52,keyasint,omitempty" since:"15"`
+	// Used is the share of Stored that the disk's own chunks take. The rest belongs to other disks, whose frames it
+	// reuses in part. It is 0 for a disk from before cluster version 18.
+	Used int64 `cbor:"53,keyasint,omitempty" since:"18"`
 }
+
+// CompressedSize returns the bytes that one replica counts as in quotas, estimates and placement. It is about the size
+// of the disk alone in a store, whatever was published before it. If Used was not recorded, it is Stored.
+func (d *Disk) CompressedSize() int64 { return cmp.Or(d.Used, d.Stored) }
+
+// MaxTransfer returns the most image data that a replication of the disk's frames writes. That can exceed
+// CompressedSize, because a source sends a frame whole if at least half of it is wanted.
+func (d *Disk) MaxTransfer() int64 { return min(d.Stored, 2*d.CompressedSize()) }
 
 // Claim is a lease, granted through the Raft log, that lets one node write a replica or an upload.
 type Claim struct {

@@ -143,6 +143,9 @@ type Replica struct {
 	Priority string          `json:"priority,omitempty"`    // high, low; empty: normal
 	Paused   *Pause          `json:"paused,omitempty"`
 
+	// Compressed is the size that the disk counts as in quotas. bytesTotal also has the unused parts of reused frames.
+	Compressed int64 `json:"bytesCompressed,omitempty"`
+
 	SentLocally int64 `json:"bytesSentLocally,omitempty"` // the part of bytesSent that did not come from another region
 
 	// UpperBound says that deduplication or deltas may need fewer bytes than bytesLeft, and less time than etaSeconds.

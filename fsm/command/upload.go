@@ -106,7 +106,7 @@ type UploadComplete struct {
 	Root            digest.Digest     `cbor:"5,keyasint"`
 	Table           digest.Digest     `cbor:"6,keyasint"`
 	Data            int64             `cbor:"7,keyasint,omitempty"` // guest bytes outside holes
-	Stored          int64             `cbor:"8,keyasint,omitempty"` // stored size of a complete replica
+	Stored          int64             `cbor:"8,keyasint,omitempty"` // see gallery.Disk
 	FlatSHA256      digest.Digest     `cbor:"9,keyasint,omitzero"`
 	Add             []gallery.Segment `cbor:"10,keyasint,omitempty"`
 	Remove          []digest.Digest   `cbor:"11,keyasint,omitempty"` // ids of live segments that Add supersedes
@@ -115,6 +115,8 @@ type UploadComplete struct {
 	Deduplicated int64 `cbor:"50,keyasint,omitempty" since:"10"` // see gallery.Disk
 	// MoreSegments makes the command only change the live segments, because they do not all fit into one. Another follows.
 	MoreSegments bool `cbor:"51,keyasint,omitempty" since:"18"`
+
+	Used int64 `cbor:"52,keyasint,omitempty" since:"18"` // see gallery.Disk
 }
 
 func (*UploadOpen) Kind() Kind     { return KindUploadOpen }
@@ -168,7 +170,7 @@ func (c *UploadComplete) Check() error {
 		return invalid("root", "root and table are required")
 	}
 	return first(checkID("id", c.ID), positive("epoch", c.Epoch), checkID("disk", c.Disk), checkBytes("data", c.Data),
-		checkBytes("stored", c.Stored), checkBytes("size", c.Size), checkSegments(c.Add, c.Remove))
+		checkBytes("stored", c.Stored), checkBytes("used", c.Used), checkBytes("size", c.Size), checkSegments(c.Add, c.Remove))
 }
 
 // SectorSize is the size of a sector in bytes. Every disk's size is a multiple of it.

@@ -8,6 +8,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 var defaultGroup = gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}
@@ -173,6 +174,21 @@ func TestStoredBytes(t *testing.T) {
 	r.do(&command.VersionPut{Version: *v, Restore: true})
 	if n := command.Needs(command.Header{}, &command.QuotaPut{Quota: gallery.Quota{Key: gallery.QuotaKey{Name: gallery.QuotaStoredBytes}}}); n != 11 {
 		t.Errorf("the quota needs cluster version %d", n)
+	}
+}
+
+func TestStoredBytesCountTheUsedShareWhereItIsRecorded(t *testing.T) {
+	r, _ := harnessWithVersion(t, command.CurrentVersion) // its disk counts as recorded, with 1,000 bytes
+	r.setQuota(gallery.QuotaStoredBytes, "", 1600)
+	aged := r.publishAged(2)
+	r.wantStored(1000, 1600)
+	r.do(&command.VersionPut{Version: version(2, aged, "b", "a", "b")})
+	if err := r.m.Restore(bytes.NewReader(r.snapshot())); err != nil {
+		t.Fatal(err)
+	}
+	r.wantStored(1600, 1600)
+	if n := command.Needs(command.Header{}, &command.UploadComplete{Used: 1}); n != feature.UsedShares {
+		t.Errorf("the used share needs cluster version %d", n)
 	}
 }
 

@@ -89,6 +89,42 @@ func TestSpreadKeepsZonesDistinct(t *testing.T) {
 	r.wantState(k.Move(), "")
 }
 
+// publishAged is publish in region b, for a disk that uses 600 of the 1,000 bytes of its frames.
+func (r *harness) publishAged(n int) gallery.DiskID {
+	open := openFor(n, "snapshots/s")
+	open.Region, open.Store, open.Node = "b", store(2), node(2)
+	g := r.do(open).Value.(*command.UploadGranted)
+	r.do(&command.UploadComplete{ID: upload(n), Epoch: g.Upload.Claim.Epoch, RepositoryEpoch: g.RepositoryEpoch, Disk: disk(n),
+		Root: root(n), Table: root(n), Stored: 1000, Used: 600})
+	return disk(n)
+}
+
+func TestPlacementCountsTheUsedShare(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	r.addStore(7, "1")
+	report := func(n int, usable int64) {
+		r.do(&command.StoreSetState{ID: store(n), State: gallery.StoreOK, Capacity: gallery.Capacity{Total: 1 << 40, Free: usable}})
+	}
+	report(1, 599)
+	report(7, 600)
+	k := key(r.publishAged(1), "a", 1)
+	r.do(&command.VersionPut{Version: version(1, k.Disk, "b", "a", "b")})
+	r.wantPlaced(k, store(7), gallery.ReplicaUnknown)
+
+	// The transfer needs more. A store that is just as tight would only pass the replica back.
+	r.do(&command.ReplicaFail{Replica: k, Final: true, Reason: gallery.ReasonStoreFull})
+	report(1, 700)
+	r.wantPlaced(k, store(7), gallery.ReplicaFailed)
+	report(7, 100)
+	r.wantPlaced(k, store(1), gallery.ReplicaUnknown)
+	r.do(&command.ReplicaFail{Replica: k, Final: true, Reason: gallery.ReasonStoreFull})
+	report(7, 999)
+	r.wantPlaced(k, store(1), gallery.ReplicaFailed)
+	report(7, 1000)
+	r.wantPlaced(k, store(7), gallery.ReplicaUnknown)
+}
+
 func TestReplicaThatDoesNotFitGoesToAStoreWithSpace(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b")

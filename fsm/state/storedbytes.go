@@ -59,7 +59,7 @@ func (v *View) StoredBytes(sub gallery.SubscriptionID) map[gallery.RegionName]in
 	}
 	for set, n := range replicas {
 		if d := v.Disk(set.disk); d != nil {
-			add(set.region, int64(n)*d.Stored)
+			add(set.region, int64(n)*d.CompressedSize())
 		}
 	}
 	return total
@@ -78,7 +78,7 @@ func (v *View) UnusedUploads(sub gallery.SubscriptionID) []*gallery.Upload {
 // UploadBytes returns the size of an unused upload's disk, or its reservation if it has no disk yet.
 func (v *View) UploadBytes(u *gallery.Upload) int64 {
 	if d := v.Disk(u.Disk); d != nil {
-		return d.Stored
+		return d.CompressedSize()
 	}
 	return u.Reserved
 }

@@ -143,7 +143,7 @@ func missingBytes(v *state.View, row *gallery.ImageVersion, region gallery.Regio
 	here := func(r *gallery.Replica) bool { return r.Key.Region == region && r.Whole() }
 	for _, d := range row.Disks {
 		if disk := v.Disk(d.Disk); disk != nil && !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), here) {
-			bytes = bytes + disk.Stored
+			bytes += disk.CompressedSize()
 			complete = false
 		}
 	}

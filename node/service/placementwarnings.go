@@ -134,7 +134,7 @@ func missingReplicas(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstim
 		for _, slot := range slots {
 			r := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: region, Slot: slot})
 			if disk := v.Disk(d.Disk); disk != nil && (r == nil || !r.Whole()) {
-				sizes = append(sizes, int64(part*float64(disk.Stored)))
+				sizes = append(sizes, int64(part*float64(disk.CompressedSize())))
 			}
 		}
 	}

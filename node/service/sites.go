@@ -85,7 +85,7 @@ func (s *Cluster) Spread(_ context.Context, name string) (v1.Spread, error) {
 		}
 		from := v.Store(v.Replica(r.Key.Final()).Store)
 		to := cmp.Or(v.Store(r.Store), &gallery.Store{})
-		out.Moving = addMove(out.Moving, from.Name, to.Name, v.Disk(r.Key.Disk).Stored)
+		out.Moving = addMove(out.Moving, from.Name, to.Name, v.Disk(r.Key.Disk).CompressedSize())
 		if why := moveObstacle(v, r); why != "" {
 			out.Blocked++
 			out.Error = why

@@ -32,6 +32,7 @@ type placedReplica struct {
 	key     gallery.ReplicaKey
 	family  family
 	size    int64
+	alone   int64 // the most bytes that it takes in a store without its family
 	added   int64 // the bytes that it takes beside others of its family
 	movable bool
 	from    *loadedStore // has its data; nil if none has yet
@@ -54,7 +55,8 @@ func readLayout(v *state.View, region gallery.RegionName) *layout {
 			continue
 		}
 		disk := v.Disk(row.Key.Disk)
-		r := &placedReplica{key: row.Key, family: family{string(disk.ID), row.Key.Slot}, size: disk.Stored}
+		r := &placedReplica{key: row.Key, family: family{string(disk.ID), row.Key.Slot}, size: disk.CompressedSize()}
+		r.alone = disk.MaxTransfer()
 		r.added = disk.Stored - disk.Deduplicated
 		if users := v.VersionsOfDisk(disk.ID); len(users) > 0 {
 			r.family.image = string(users[0].Ref.Subscription) + "/" + users[0].Ref.ImageRef.String()
@@ -99,7 +101,7 @@ func (s *loadedStore) spaceFor(group ...*placedReplica) int64 {
 	for _, r := range group {
 		if r.from != s {
 			added += r.added
-			largest = max(largest, r.size)
+			largest = max(largest, r.alone)
 		}
 	}
 	if s.families[group[0].family] > 0 {

@@ -38,7 +38,7 @@ func LinkBacklogs(v *state.View) map[RegionLink]LinkBacklog {
 			link := RegionLink{From: sources[max(0, last)].Key.Region, To: region.Name}
 			left := r.Progress.Left
 			if disk := v.Disk(r.Key.Disk); disk != nil && r.Progress.Total == 0 {
-				left = disk.Stored
+				left = disk.CompressedSize()
 			}
 			out[link] = LinkBacklog{Replicas: out[link].Replicas + 1, Bytes: out[link].Bytes + left}
 		}

@@ -207,6 +207,10 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		out.Store = s.Name
 		out.Zone = s.Zone
 	}
+	disk := v.Disk(p.Key.Disk)
+	if disk != nil {
+		out.Compressed = disk.CompressedSize()
+	}
 	if p.Claim != nil {
 		out.Node = string(p.Claim.Node)
 	}
@@ -241,7 +245,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		t.explain(v, p, nil, &out)
 	}
 
-	if disk := v.Disk(p.Key.Disk); out.Total == 0 && disk != nil {
+	if out.Total == 0 && disk != nil {
 		out.Total = disk.Stored // an upper bound, until the transfer has compared the manifests
 		out.Left = max(0, out.Total-out.Have-out.Sent)
 	}

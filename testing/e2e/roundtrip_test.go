@@ -23,7 +23,7 @@ var leftOutOfBoth = map[string]string{
 		"Gallery.UpdatedBy Image.Ref Image.ETag Image.Created Image.Updated Image.CreatedBy Image.UpdatedBy ImageVersion.Ref " +
 		"ImageVersion.ETag ImageVersion.Created ImageVersion.Updated ImageVersion.CreatedBy ImageVersion.UpdatedBy " +
 		"ImageVersion.Restored ImageVersion.Operation ImageVersion.Disks.Disk Disk.ID Disk.Domain Disk.Table Disk.Stored Disk.Origin Disk.Created " +
-		"Disk.Deduplicated Disk.ReadBackAfter Disk.Revocation Signature.Version Signature.Created Signature.CreatedBy Channel.Image Channel.ETag " +
+		"Disk.Used Disk.Deduplicated Disk.ReadBackAfter Disk.Revocation Signature.Version Signature.Created Signature.CreatedBy Channel.Image Channel.ETag " +
 		"Channel.Created Channel.Updated Channel.UpdatedBy Channel.History Channel.Default.Index Channel.Regional.Entries.Index",
 	"they depend on the cluster's regions and stores": "Image.Location Image.Defaults.Regions ImageVersion.Publishing.ReplicaCount " +
 		"ImageVersion.Publishing.StorageClass ImageVersion.Publishing.ReplicationMode ImageVersion.Publishing.Priority " +

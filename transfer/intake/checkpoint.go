@@ -30,6 +30,7 @@ const (
 type finished struct {
 	leaf  manifest.SpanRef
 	table manifest.SpanRef
+	used  int64 // see TableLeaf.Used; no checkpoint has it, since adoption builds the table leaf again
 }
 
 type checkpoint struct {

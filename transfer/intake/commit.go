@@ -20,6 +20,7 @@ type Result struct {
 	Stored int64         // stored size of the table's frames; a frame counts once per span that lists it
 	New    int64         // stored bytes added by this upload, including earlier sessions
 	Index  repository.Tidy
+	Used   int64 // the share of Stored that the disk's chunks take
 }
 
 // Commit completes the upload. It makes all data durable, builds the trees from the finished spans and writes the
@@ -106,15 +107,24 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 		return Result{}, err
 	}
 
+	added := s.Durable()
 	return Result{
 		Root:   root.ID(),
 		Table:  table.ID(),
 		Size:   root.Length,
 		Data:   root.Data,
 		Stored: table.Stored,
-		New:    s.Durable(),
+		New:    added,
 		Index:  listed,
+		Used:   min(max(usedBy(spans), added), table.Stored), // frames padded with unused chunks count in full
 	}, nil
+}
+
+func usedBy(spans []finished) (stored int64) {
+	for _, f := range spans {
+		stored += f.used
+	}
+	return stored
 }
 
 func (s *Session) manifest(ctx context.Context, spans []finished, put manifest.PutFunc) (manifest.Root, error) {

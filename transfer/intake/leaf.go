@@ -180,11 +180,13 @@ func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, n
 			return fmt.Errorf("store leaf of span %d: %w", span, err)
 		}
 	}
+	used := table.Used(leaf)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.done[span] = finished{
 		leaf:  manifest.SpanRef{Span: span, ID: digest.Of(node), Sums: leaf.Sums()},
 		table: manifest.SpanRef{Span: span, ID: digest.Of(tableNode), Sums: table.Sums()},
+		used:  used,
 	}
 	s.unlisted[span] = struct{}{}
 	return nil

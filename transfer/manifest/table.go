@@ -25,6 +25,16 @@ func (f Frame) Plain() int64 {
 	return n
 }
 
+// Share returns the stored bytes that plain of the frame's uncompressed bytes stand for. It rounds up, so that data
+// never counts as nothing.
+func (f Frame) Share(plain int64) int64 {
+	if plain == 0 {
+		return 0
+	}
+	all := f.Plain()
+	return (int64(f.Stored)*plain + all - 1) / all
+}
+
 // TableLeaf lists frames that together hold all chunks of one span. They are ordered by first use: each frame holds the
 // first chunk of the span that none of the earlier frames holds.
 type TableLeaf struct {
@@ -62,6 +72,23 @@ func (t *TableLeaf) Sums() Sums {
 		s = s.add(Sums{Bytes: int64(f.Stored), Count: 1})
 	}
 	return s
+}
+
+// Used sums the shares of the frames that leaf's chunks take. Each chunk counts once, in the first frame that holds it.
+func (t *TableLeaf) Used(leaf *Leaf) (stored int64) {
+	n := leaf.Numbered()
+	counted := make([]bool, len(n.Refs))
+	for _, f := range t.Frames {
+		var plain int64
+		for _, c := range f.Chunks {
+			if k := n.Of(c.ID); k > 0 && !counted[k-1] {
+				counted[k-1] = true
+				plain += int64(c.Length)
+			}
+		}
+		stored += f.Share(plain)
+	}
+	return stored
 }
 
 // Encode validates t against leaf, and returns the table leaf's node and its continuation nodes in order. It fails with

@@ -99,6 +99,26 @@ func TestTableRoundTrip(t *testing.T) {
 	}
 }
 
+func TestUsedShare(t *testing.T) {
+	ref := func(n byte) chunk.Ref { return chunk.Ref{ID: chunk.ID{n}, Length: 1000} }
+	frame := func(stored uint32, chunks ...chunk.Ref) Frame { return Frame{Stored: stored, Chunks: chunks} }
+	a, b, foreign := ref(1), ref(2), ref(3)
+	leaf := &Leaf{Entries: []Entry{{ID: a.ID, Length: 1000}, {Length: 4096}, {ID: b.ID, Length: 1000}, {ID: a.ID, Length: 1000}}}
+	for name, c := range map[string]struct {
+		frames []Frame
+		want   int64
+	}{
+		"whole frame":         {[]Frame{frame(701, a, b)}, 701},
+		"foreign chunks":      {[]Frame{frame(600, a, foreign), frame(900, foreign, b, ref(4))}, 600},
+		"chunk in two frames": {[]Frame{frame(500, a), frame(800, a, b)}, 900},
+		"less than a byte":    {[]Frame{frame(1, a, foreign), frame(1, b, foreign)}, 2},
+	} {
+		if got := (&TableLeaf{Frames: c.frames}).Used(leaf); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestTableRules(t *testing.T) {
 	leaf := &Leaf{}
 	leaf.AddChunk(chunk.Ref{ID: idOf(1), Length: 10})

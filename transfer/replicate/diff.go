@@ -187,7 +187,7 @@ func (s *differ) wanted(f manifest.Frame, chunks manifest.Numbered) (want []chun
 			plain += int64(c.Length)
 		}
 	}
-	s.r.present(int64(f.Stored) - int64(f.Stored)*plain/f.Plain())
+	s.r.present(int64(f.Stored) - f.Share(plain))
 	return want
 }
 

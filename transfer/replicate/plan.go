@@ -116,8 +116,8 @@ func (j job) stored() int64 {
 	for _, c := range j.want {
 		plain += int64(c.Length)
 	}
-	if all := j.frame.Plain(); 2*plain < all {
-		return int64(j.frame.Stored) * plain / all
+	if 2*plain < j.frame.Plain() {
+		return j.frame.Share(plain)
 	}
 	return int64(j.frame.Stored)
 }

@@ -130,14 +130,14 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r.target = row.Repository()
 	var stored int64
 	if disk := o.v.Disk(row.Key.Disk); disk != nil {
-		stored = disk.Stored
+		stored = disk.MaxTransfer()
 	}
 	o.describeMissing(r, row, stored)
 	o.describeSpace(r, row, h, stored)
 	return r
 }
 
-// describeMissing fills in how much data a replica lacks, given the stored size of its disk.
+// describeMissing fills in how much data a replica lacks, given MaxTransfer of its disk.
 func (o *observer) describeMissing(r *demand, row *gallery.Replica, stored int64) {
 	if m := o.measurements[row.Key]; m != nil {
 		r.missing = m.missing

@@ -41,7 +41,7 @@ func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replica
 	if s := v.Store(j.row.Store); s != nil && len(s.Nodes) > 1 && s.Kind == gallery.KindFilesystem {
 		o.Repos.PollCapacity(ctx, s.ID) // the last poll misses what other nodes have written since
 	}
-	if o.Repos.Capacity(j.row.Store).Fits(withOverhead(disk.Stored) + incoming(v, j.row)) {
+	if o.Repos.Capacity(j.row.Store).Fits(withOverhead(disk.MaxTransfer()) + incoming(v, j.row)) {
 		return nil
 	}
 	missing, err := replicate.MissingBytes(ctx, target, *transfer)
@@ -71,13 +71,13 @@ func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replica
 func incoming(v *state.View, row *gallery.Replica) (bytes int64) {
 	for _, other := range v.ClaimedReplicas() {
 		if other.Store == row.Store && other.Key != row.Key {
-			bytes += unwritten(v.Disk(other.Key.Disk).Stored, other.Progress, 0)
+			bytes += unwritten(v.Disk(other.Key.Disk).MaxTransfer(), other.Progress, 0)
 		}
 	}
 	return bytes
 }
 
-// unwritten estimates what a transfer has yet to write, given the stored size of its disk.
+// unwritten estimates what a transfer has yet to write, given MaxTransfer of its disk.
 func unwritten(stored int64, p gallery.Progress, savedByDeltas int64) int64 {
 	if p.Total == 0 {
 		return withOverhead(stored)
@@ -85,7 +85,7 @@ func unwritten(stored int64, p gallery.Progress, savedByDeltas int64) int64 {
 	return withOverhead(p.Left + min(p.Sent+savedByDeltas, bufferedBytes))
 }
 
-// describeSpace fills in what a replica needs of its store, given the stored size of its disk.
+// describeSpace fills in what a replica needs of its store, given MaxTransfer of its disk.
 func (o *observer) describeSpace(r *demand, row *gallery.Replica, h *history, stored int64) {
 	r.space = o.o.Repos.Capacity(row.Store)
 	r.measured = h.need.bytes > 0 && h.need.store == row.Store

@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/manifest"
@@ -217,6 +218,16 @@ func (d *DiskAdopter) describe(ctx context.Context, row *gallery.Repository, dis
 		return nil, fmt.Errorf("the disk has %d bytes instead of %d", root.Length, disk.Size)
 	}
 	table, err := manifest.OpenTable(ctx, view, tableID, root)
+	if err != nil {
+		return nil, err
+	}
+	var used int64
+	if d.checker.o.State.View().Cluster().Version >= feature.UsedShares {
+		err = manifest.WalkTable(ctx, view, root, table, func(_ int64, leaf *manifest.Leaf, frames *manifest.TableLeaf) error {
+			used += frames.Used(leaf)
+			return nil
+		})
+	}
 	return &command.UploadComplete{
 		ID:              disk.Upload,
 		RepositoryEpoch: row.Epoch,
@@ -225,6 +236,7 @@ func (d *DiskAdopter) describe(ctx context.Context, row *gallery.Repository, dis
 		Table:           tableID,
 		Data:            root.Data,
 		Stored:          table.Stored,
+		Used:            used,
 		FlatSHA256:      disk.SHA256,
 	}, err
 }

@@ -40,6 +40,9 @@ func TestDiskIsAdoptedWithoutAWrite(t *testing.T) {
 		if want := r.Disks[1]; got.Root != want.Root || got.Table != want.Table || got.Stored != want.Stored || got.Data != want.Data {
 			t.Fatalf("got %+v, want %+v", got, want.Result)
 		}
+		if want := r.Disks[1].Used; got.Used != want || want == 0 {
+			t.Errorf("the disk uses %d bytes, and did %d when it was published", got.Used, want)
+		}
 	}
 	if after := r.keys(""); !slices.Equal(before, after) || len(r.Machine.View().Disks()) != 1 {
 		t.Errorf("the store had %q, and has %q", before, after)

@@ -98,7 +98,7 @@ func (u *Uploads) usedSince(id gallery.UploadID, t time.Time) bool {
 // heldBytes returns the size of the data that an upload has stored.
 func (u *Uploads) heldBytes(ctx context.Context, v *state.View, row *gallery.Upload) (bytes int64, err error) {
 	if disk := v.Disk(row.Disk); disk != nil {
-		return disk.Stored, nil
+		return disk.CompressedSize(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()

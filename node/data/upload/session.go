@@ -17,6 +17,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/chunk"
@@ -378,8 +379,12 @@ func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, f
 		FlatSHA256:      flat,
 		Deduplicated:    max(res.Stored-res.New, 0),
 	}
-	if cluster := u.o.State.View().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
+	cluster := u.o.State.View().Cluster()
+	if cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.Deduplicated = 0 // some members do not know the field yet
+	}
+	if cluster != nil && cluster.Version >= feature.UsedShares {
+		c.Used = res.Used
 	}
 	return stores.CompleteAll(u.o.State, res.Index, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
 		c.MoreSegments = more

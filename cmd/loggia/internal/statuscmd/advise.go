@@ -161,7 +161,7 @@ func countReplicas(r v1.RegionStatus) (c replicaCensus) {
 		copies[p.Slot] = true
 		d := cmp.Or(disks[p.Disk], &diskCount{stores: map[string]bool{}, addsStore: map[int]bool{}})
 		disks[p.Disk] = d
-		d.bytes = max(d.bytes, p.Total)
+		d.bytes = max(d.bytes, cmp.Or(p.Compressed, p.Total)) // an older node reports only the total
 		if p.State != string(gallery.ReplicaCompleted) {
 			incomplete[slot] = true
 		} else if !d.stores[p.Store] {

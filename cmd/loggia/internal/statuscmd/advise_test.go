@@ -23,6 +23,14 @@ func TestAdviseCountsZoneRedundantReplicasThatShareStores(t *testing.T) {
 	}
 }
 
+func TestAdviseSizesTheCacheByTheCompressedSize(t *testing.T) {
+	region := v1.RegionStatus{Serving: &v1.Serving{Stores: 1, Nodes: 1, CacheBytes: new(int64(100 << 20))},
+		Replicas: []v1.Replica{{Slot: 1, State: "Completed", Total: 149 << 20, Compressed: 92 << 20}}}
+	if got := advise(region, deployment{vms: 1000}); got.Limit != "nodes" {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestAdviseRecommendsOnlyWhatHelps(t *testing.T) {
 	small, large := new(int64(32<<20)), new(int64(2<<30))
 	crowd := deployment{vms: 1000}

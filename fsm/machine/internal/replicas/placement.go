@@ -79,7 +79,7 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	if best == nil || usable && best.State != gallery.StoreOK {
 		return
 	}
-	if writable && !hasSpace(tx.View, best, r.Key.Disk) {
+	if writable && spaceIn(tx.View, best, r.Key.Disk) <= spaceIn(tx.View, current, r.Key.Disk) {
 		return
 	}
 
@@ -103,10 +103,25 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	state.Put(tx, &row)
 }
 
-// hasSpace reports whether a store's last report leaves space for all of a disk.
-func hasSpace(view *state.View, s *gallery.Store, id gallery.DiskID) bool {
-	disk := view.Disk(id)
-	return disk == nil || !apply.Knows(view, feature.SpacePlacement) || s.Capacity.Fits(disk.Stored)
+// space grades a store's free space for one disk. A replica that has failed for lack of space moves only to a store
+// with a higher grade, so it cannot alternate between two that are both too small.
+type space int
+
+const (
+	tooLittleSpace space = iota
+	tightSpace           // for the disk's compressed size, but a transfer may write more
+	enoughSpace          // for all that a transfer writes
+)
+
+// spaceIn compares a store's last report with all of a disk.
+func spaceIn(view *state.View, s *gallery.Store, id gallery.DiskID) space {
+	switch disk := view.Disk(id); {
+	case disk == nil || !apply.Knows(view, feature.SpacePlacement) || s.Capacity.Fits(disk.MaxTransfer()):
+		return enoughSpace
+	case s.Capacity.Fits(disk.CompressedSize()):
+		return tightSpace
+	}
+	return tooLittleSpace
 }
 
 // outOfSpace reports whether a replica has failed for lack of space, and its store's report agrees. Without that
@@ -116,7 +131,7 @@ func outOfSpace(view *state.View, r *gallery.Replica) bool {
 		return false
 	}
 	s := view.Store(r.Store)
-	return s != nil && !hasSpace(view, s, r.Key.Disk)
+	return s != nil && spaceIn(view, s, r.Key.Disk) < enoughSpace
 }
 
 // awaitStore records why a replica has no store. If a suitable store only lacks a node, as in a partitioned region,
@@ -178,13 +193,11 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 	rank := func(s *gallery.Store) int {
 		switch {
 		case s.State != gallery.StoreOK:
-			return 3
+			return 4
 		case s.ID == related:
 			return 0
-		case hasSpace(view, s, k.Disk):
-			return 1
 		}
-		return 2
+		return 1 + int(enoughSpace-spaceIn(view, s, k.Disk))
 	}
 	return slices.MinFunc(candidates, func(a, b *gallery.Store) int {
 		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID], rank(a)-rank(b),
