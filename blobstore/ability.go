@@ -69,6 +69,6 @@ type Expirer interface {
 
 // Advisor is a store that can report settings that waste space or that could not be checked.
 type Advisor interface {
-	// Warnings returns one short sentence per finding. None of them prevents the use of the store.
+	// Warnings returns one short sentence per finding. None of them takes a store out of service.
 	Warnings(ctx context.Context) []string
 }

@@ -182,6 +182,7 @@ func (r *regional) buildStores() error {
 		Former:       formerMembers{n},
 		RestoredAt:   n.restoredAt(),
 		Dial:         n.world.Store,
+		Connect:      n.world.Network.Dial,
 		Budget:       n.world.budget,
 		Metrics:      storeMetrics,
 		Log:          n.logger("stores"),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 
@@ -45,7 +46,7 @@ func (s *Store) ExpiryRules(ctx context.Context) ([]string, error) {
 	return effects.destructive, err
 }
 
-// Warnings implements blobstore.Advisor.
+// Warnings implements blobstore.Advisor. It also names the rules of ExpiryRules, so a periodic check needs only this call.
 func (s *Store) Warnings(ctx context.Context) []string {
 	var warnings []string
 	read := func(setting, action string, request func() error) {
@@ -71,6 +72,10 @@ func (s *Store) Warnings(ctx context.Context) []string {
 		effects, err = s.lifecycle(ctx)
 		return err
 	})
+	if len(effects.destructive) > 0 {
+		warnings = append(warnings, fmt.Sprintf("remove the lifecycle rules that delete or archive image data: %.180s",
+			strings.Join(effects.destructive, ", ")))
+	}
 	if effects.unknownClass != "" {
 		warnings = append(warnings, fmt.Sprintf("a lifecycle rule moves objects to the unknown storage class %.64q, which may "+
 			"delete image data, as a cloud tier of Ceph does: remove the rule unless objects in that class stay readable",

@@ -55,6 +55,10 @@ func TestLifecycleRules(t *testing.T) {
 		if got, err := s.ExpiryRules(t.Context()); err != nil || strings.Join(got, ",") != c.want {
 			t.Errorf("%s: got %q, %v; want %q", c.rule, got, err, c.want)
 		}
+		warnings := strings.Join(s.Warnings(t.Context()), "\n")
+		if strings.Contains(warnings, "delete or archive image data: "+c.want) != (c.want != "") {
+			t.Errorf("%s: the warnings are %q", c.rule, warnings)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -69,6 +70,8 @@ type Options struct {
 
 	// Proxy chooses the proxy for a request; nil means http.ProxyFromEnvironment.
 	Proxy func(*http.Request) (*url.URL, error)
+	// Dial, if set, opens the connections instead of TCP, as on a simulated network.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 func (o Options) withDefaults() Options {
@@ -185,6 +188,9 @@ func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 		return nil, nil, err
 	}
 	dial := httpclient.Dial(&net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 15 * time.Second})
+	if o.Dial != nil {
+		dial = func(ctx context.Context, _, address string) (net.Conn, error) { return o.Dial(ctx, address) }
+	}
 	// Some services close the connection after every response, so TLS sessions are cached.
 	conf := &tls.Config{
 		RootCAs:                     roots,

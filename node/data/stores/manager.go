@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net"
 	"sync"
 	"time"
 
@@ -50,6 +51,8 @@ type Options struct {
 	Former     FormerMembers
 	// Dial opens a configured store. If it is nil, the real store is opened.
 	Dial func(config.Store) (blobstore.Store, error)
+	// Connect opens the connections to an S3 server. If it is nil, they use TCP.
+	Connect func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Manager keeps the configured stores in service. It is safe for concurrent use.
@@ -372,6 +375,7 @@ func (m *Manager) dial(c config.Store, known clientOptions) (blobstore.Store, er
 	o.HealthKey = repository.IdentityKey
 	o.Checksum = known.checksum
 	o.Changed = known.changed
+	o.Dial = m.o.Connect
 	s, err := m.s3Clients.open(c.Name, o)
 	if err != nil {
 		return nil, failure.Wrap(errors.New("its configuration cannot be used"), err)

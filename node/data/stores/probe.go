@@ -5,12 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/probe"
-	"loggia/blobstore/retry"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/config"
@@ -101,24 +99,12 @@ func (m *Manager) watchSettings(ctx context.Context, c config.Store, s *store) {
 	}
 }
 
-// bucketWarnings also warns of the lifecycle rules for which a store would be refused at the node's start. It fails during
-// an outage.
+// bucketWarnings reads the bucket's settings. It fails during an outage.
 func bucketWarnings(ctx context.Context, g *writeGuard) (warnings []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
 	defer cancel()
 	if advisor, ok := g.Store.(blobstore.Advisor); ok {
 		warnings = advisor.Warnings(ctx)
-	}
-	if expirer, ok := g.Store.(blobstore.Expirer); ok {
-		var rules []string
-		_ = retry.Default().Brief().Do(ctx, "lifecycle", "", func() (err error) { // the advisor warns if this fails
-			rules, err = expirer.ExpiryRules(ctx)
-			return err
-		})
-		if len(rules) > 0 {
-			warnings = append(warnings, gallery.ErrorText("remove the lifecycle rules that delete or archive image data: "+
-				strings.Join(rules, ", ")))
-		}
 	}
 	if len(warnings) == 0 {
 		return nil, nil

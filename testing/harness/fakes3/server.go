@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -21,7 +22,7 @@ const (
 	SecretKey = "fake-secret-key"
 )
 
-// Server has one bucket, which it serves with TLS on loopback in path style.
+// Server has one bucket, which it serves in path style.
 type Server struct {
 	Endpoint, CAFile, Bucket string
 
@@ -66,10 +67,24 @@ type Refusal struct {
 	Code, Message string
 }
 
-// Start runs a server until the test ends.
+func newServer(bucket string, rules []Rule) *Server {
+	return &Server{Bucket: bucket, rules: rules, objects: map[string]object{}, uploads: map[string]map[int][]byte{}}
+}
+
+// StartOn runs a server without TLS on a listener, such as a simulated one, until the test ends.
+func StartOn(t testing.TB, listener net.Listener, bucket string, rules ...Rule) *Server {
+	s := newServer(bucket, rules)
+	s.Endpoint = "http://" + listener.Addr().String()
+	server := &http.Server{Handler: http.HandlerFunc(s.serve)}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { server.Close() })
+	return s
+}
+
+// Start runs a server with TLS on loopback until the test ends.
 func Start(t testing.TB, bucket string, rules ...Rule) *Server {
 	t.Helper()
-	s := &Server{Bucket: bucket, rules: rules, objects: map[string]object{}, uploads: map[string]map[int][]byte{}}
+	s := newServer(bucket, rules)
 	listener := httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
 	listener.Config.ErrorLog = log.New(io.Discard, "", 0)
 	listener.StartTLS()
