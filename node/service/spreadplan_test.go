@@ -23,7 +23,7 @@ func layoutOf(zones string) *layout {
 func (l *layout) addComplete(disk string, slot, store int, size int64) {
 	key := gallery.ReplicaKey{Disk: gallery.DiskID(disk), Slot: slot}
 	at := l.stores[store]
-	l.add(&placedReplica{key: key, family: family{disk[:1], slot}, size: size, added: size / 10, movable: true, from: at}, at)
+	l.add(&placedReplica{key: key, family: family{disk[:1], slot}, size: size, alone: size, added: size / 10, movable: true, from: at}, at)
 }
 
 func TestSpreadPlan(t *testing.T) {
@@ -57,6 +57,18 @@ func TestSpreadPlan(t *testing.T) {
 		if got != c.want || l.crowded() != c.crowded {
 			t.Errorf("%s: stores %s with %d crowded, want %s with %d", c.name, got, l.crowded(), c.want, c.crowded)
 		}
+	}
+}
+
+func TestSpreadNeedsSpaceForAllThatATransferWrites(t *testing.T) {
+	l := layoutOf("xx")
+	l.stores[1].Capacity = gallery.Capacity{Total: 120, Free: 120}
+	for slot := 1; slot <= 2; slot++ {
+		l.addComplete("a1", slot, 0, 100)
+		l.replicas[slot-1].alone = 150
+	}
+	if moves := l.spread(); len(moves) > 0 {
+		t.Errorf("%d replicas move", len(moves))
 	}
 }
 
