@@ -1,5 +1,5 @@
 // Command memory measures the peak memory of the command and of the nodes over disks of very different sizes, with ten
-// times the data of the other benchmarks, and with concurrent replications.
+// times the data of the other benchmarks, with concurrent replications, and with one full disk in a bucket.
 package main
 
 import (
@@ -30,7 +30,10 @@ func main() {
 	flag.IntVar(&b.Copies, "copies", 10, "copies of the Debian image (1.2 GB of data each) on the disks of the row data")
 	flag.IntVar(&b.Replications, "replications", 8, "replications that the row concurrent requests at once")
 	flag.IntVar(&b.ReplicationMB, "mb", 3000, "data of each of these replications")
-	rows := flag.String("rows", "sizes,cores,data,concurrent", "rows to run: sizes (-sizes), cores, data (-copies), concurrent (-replications)")
+	flag.Float64Var(&b.FullGB, "gb", 40, "data of the disk in the row full, which needs half of that as space")
+	flag.StringVar(&b.S3, "s3", "minio", "S3 server of the row full: minio, conda-minio or versitygw")
+	rows := flag.String("rows", "sizes,cores,data,concurrent",
+		"rows to run: sizes (-sizes), cores, data (-copies), concurrent (-replications), full (-gb)")
 	sizes := flag.String("sizes", "1,4,20,1024", "of the disks, in GiB")
 	manifest := flag.Bool("manifest", false, "compare two manifests of a full disk of 1 TiB in this process, print what that took, and end")
 	clusterlab.Main("memory", func(ctx context.Context) error {
@@ -40,12 +43,15 @@ func main() {
 			return errors.Join(err, json.NewEncoder(os.Stdout).Encode(found))
 		}
 		b.rows = strings.Split(*rows, ",")
-		unknown := func(row string) bool { return !slices.Contains([]string{"sizes", "cores", "data", "concurrent"}, row) }
+		unknown := func(row string) bool { return !slices.Contains([]string{"sizes", "cores", "data", "concurrent", "full"}, row) }
 		if slices.ContainsFunc(b.rows, unknown) {
-			return fmt.Errorf("-rows %q: must be a list of sizes, cores, data and concurrent", *rows)
+			return fmt.Errorf("-rows %q: must be a list of sizes, cores, data, concurrent and full", *rows)
 		}
 		if b.Replications < 1 || b.ReplicationMB < 1 {
 			return fmt.Errorf("-replications %d, -mb %d: must be positive", b.Replications, b.ReplicationMB)
+		}
+		if !(b.FullGB > 0) {
+			return fmt.Errorf("-gb %g: must be positive", b.FullGB)
 		}
 		if b.Copies < 1 || b.Copies > 255 {
 			return fmt.Errorf("-copies %d: must be from 1 to 255", b.Copies)
@@ -77,12 +83,16 @@ type bench struct {
 	Replications  int `json:"replications"`
 	ReplicationMB int `json:"replicationMB"`
 
+	FullGB float64 `json:"fullGB"`
+	S3     string  `json:"s3"`
+
 	Machine    measure.Machine     `json:"machine"`
 	Results    []result            `json:"results"`
 	Manifest   *manifestResult     `json:"manifest"`
 	Cores      map[string][]result `json:"cores"` // by limit
 	Large      []largeResult       `json:"data"`
 	Concurrent *measure.Cost       `json:"concurrent"`
+	Full       []largeResult       `json:"full"`
 	measure.Verdicts
 
 	rows []string
@@ -110,6 +120,9 @@ func (b *bench) run(ctx context.Context) (err error) {
 	}
 	if err == nil && slices.Contains(b.rows, "concurrent") {
 		err = b.runConcurrent(ctx)
+	}
+	if err == nil && slices.Contains(b.rows, "full") {
+		err = b.runFull(ctx)
 	}
 	return errors.Join(err, b.report()) // partial results are reported too
 }
