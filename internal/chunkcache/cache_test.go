@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -32,12 +33,13 @@ func chunks(letters string) (all []chunkcache.Chunk) {
 	return all
 }
 
-func lengths(letters string) map[digest.Digest]uint32 {
-	all := map[digest.Digest]uint32{}
-	for _, c := range chunks(letters) {
-		all[c.ID] = block
+func lengths(letters string) func(func(digest.Digest, uint32)) error {
+	return func(add func(digest.Digest, uint32)) error {
+		for _, c := range chunks(letters) {
+			add(c.ID, block)
+		}
+		return nil
 	}
-	return all
 }
 
 func fileOf(dir string, letter rune) string {
@@ -200,13 +202,33 @@ func TestPinsProtectChunksFromOtherProcesses(t *testing.T) {
 
 func TestPinsMustFitTogether(t *testing.T) {
 	c, _ := filled(t, "")
-	for _, letters := range []string{"abcdef", "defghi"} { // shared chunks count once
+	for _, letters := range []string{"abcdefabc", "defghi"} { // repeated and shared chunks count once
 		pin, err := c.Pin(t.Context(), lengths(letters))
 		must(t, err)
 		defer pin.Close()
 	}
 	if _, err := c.Pin(t.Context(), lengths("j")); !errors.Is(err, chunkcache.ErrFull) || !strings.Contains(err.Error(), "at least 1 MiB") {
 		t.Errorf("a pin beyond 90%% of the limit: %v", err)
+	}
+}
+
+// A disk of 1 TB has 41 million chunks.
+func TestPinTakesLittleMemory(t *testing.T) {
+	const count = 100_000
+	c := chunkcache.At(t.TempDir(), 1<<40)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	pin, err := c.Pin(t.Context(), func(add func(digest.Digest, uint32)) error {
+		for i := range count {
+			add(digest.Digest{byte(i), byte(i >> 8), byte(i >> 16)}, block)
+		}
+		return nil
+	})
+	runtime.ReadMemStats(&after)
+	must(t, err)
+	must(t, pin.Close())
+	if perChunk := (after.TotalAlloc - before.TotalAlloc) / count; perChunk > 16 {
+		t.Errorf("allocated %d bytes for each chunk", perChunk)
 	}
 }
 

@@ -23,17 +23,14 @@ const (
 // Pin reserves cache space for the whole disk and keeps its chunks from eviction until the result is closed.
 // It reads the whole manifest.
 func (d *Disk) Pin(ctx context.Context) (io.Closer, error) {
-	chunks := map[chunk.ID]uint32{}
-	err := d.eachSpan(ctx, func(extents []extent) error {
-		for _, e := range extents {
-			chunks[e.ID] = e.Length
-		}
-		return ctx.Err()
+	return d.cache.Pin(ctx, func(add func(chunk.ID, uint32)) error {
+		return d.eachSpan(ctx, func(extents []extent) error {
+			for _, e := range extents {
+				add(e.ID, e.Length)
+			}
+			return ctx.Err()
+		})
 	})
-	if err != nil {
-		return nil, err
-	}
-	return d.cache.Pin(ctx, chunks)
 }
 
 // Fill verifies the cached chunks and fetches all others. It pauses while reads wait for the network. After Pin and
