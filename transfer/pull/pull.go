@@ -299,7 +299,7 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 	if err := p.copyFromSeed(ctx, kept); err != nil {
 		return err
 	}
-	return p.pipeline(ctx, cancel, kept)
+	return p.pipeline(ctx, cancel, kept.replay())
 }
 
 // classify wraps an error that is caused by an invalid manifest in ErrVerification.

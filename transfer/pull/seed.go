@@ -62,7 +62,7 @@ func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 		return nil
 	})
 	if err == nil {
-		err = nodes.rewind()
+		err = nodes.stream.end()
 	}
 	if err != nil {
 		return classify(err)

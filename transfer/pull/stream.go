@@ -59,17 +59,37 @@ func Stream(ctx context.Context, src Source, w io.Writer, o Options) (Progress, 
 }
 
 func (p *puller) stream(ctx context.Context, w io.Writer) error {
-	nodes, err := p.spoolManifest(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	g, ctx := errgroup.WithContext(ctx)
+	tree, err := p.tree(ctx)
+	if err != nil {
+		return fmt.Errorf("read manifest: %w", err)
+	}
+	closeTree := sync.OnceValue(tree.Close)
+	defer closeTree()
+	if p.root, err = manifest.Open(ctx, p.streamed(tree), p.o.Root); err != nil {
+		return err
+	}
+	nodes, err := newSpool(p.o.TempDir, p.streamed(tree))
 	if err != nil {
 		return err
 	}
 	defer nodes.close()
 
+	// The manifest arrives at its own speed, so that a slow consumer cannot make its request time out.
+	g.Go(func() error {
+		defer closeTree()
+		if err := manifest.Walk(ctx, nodes, p.root, func(int64, *manifest.Leaf) error { return nil }); err != nil {
+			return err
+		}
+		return nodes.stream.end()
+	})
+
 	var buffers sync.Pool // of *[]byte, from windows that have been written
-	g, ctx := errgroup.WithContext(ctx)
 	ordered := make(chan *window, max(p.o.InFlight, inflight.Max))
 	g.Go(func() error {
-		err := p.planWindows(ctx, nodes, func(win *window) error {
+		err := p.planWindows(ctx, nodes.replay(), func(win *window) error {
 			if err := p.window.Acquire(ctx); err != nil {
 				return err
 			}
@@ -86,30 +106,6 @@ func (p *puller) stream(ctx context.Context, w io.Writer) error {
 	})
 	g.Go(func() error { return p.writeWindows(ctx, w, ordered, &buffers) })
 	return g.Wait()
-}
-
-// spoolManifest reads the whole manifest first, so that a slow consumer cannot make its request time out.
-func (p *puller) spoolManifest(ctx context.Context) (*spool, error) {
-	tree, err := p.tree(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("read manifest: %w", err)
-	}
-	defer tree.Close()
-	if p.root, err = manifest.Open(ctx, p.streamed(tree), p.o.Root); err != nil {
-		return nil, err
-	}
-	nodes, err := newSpool(p.o.TempDir, p.streamed(tree))
-	if err != nil {
-		return nil, err
-	}
-	if err = manifest.Walk(ctx, nodes, p.root, func(int64, *manifest.Leaf) error { return nil }); err == nil {
-		err = nodes.rewind()
-	}
-	if err != nil {
-		nodes.close()
-		return nil, err
-	}
-	return nodes, nil
 }
 
 func (p *puller) planWindows(ctx context.Context, nodes manifest.Getter, emit func(*window) error) error {
