@@ -121,6 +121,9 @@ func (d *DiskAdopter) adopt(ctx context.Context, disk resource.StoredDisk) (gall
 		return "", err
 	}
 	for attempt := 1; ; attempt++ {
+		if err := d.awaitFenceEnd(ctx, disk.Repository); err != nil {
+			return "", err
+		}
 		complete, err := d.readBack(ctx, disk)
 		if err != nil {
 			err = &gallery.Error{Kind: gallery.ErrVerification, Op: "read back", Err: err}
@@ -138,6 +141,22 @@ func (d *DiskAdopter) adopt(ctx context.Context, disk resource.StoredDisk) (gall
 		}
 		return "", err
 	}
+}
+
+// awaitFenceEnd waits while garbage collection rejects completions. Its commit would also outdate a read that began before.
+func (d *DiskAdopter) awaitFenceEnd(ctx context.Context, k gallery.RepositoryKey) error {
+	o := d.checker.o
+	for ctx.Err() == nil {
+		v, watch := o.State.Watched()
+		left := v.Repository(k).FencedUntil.Sub(o.Clock.Now())
+		if left <= 0 {
+			return nil
+		}
+		fenced, cancel := context.WithTimeout(ctx, left)
+		_ = watch.Wait(fenced) // recheck after a change or the timeout
+		cancel()
+	}
+	return ctx.Err()
 }
 
 // readBack verifies all stored data of a disk, and returns the command that completes its upload, without the lease's

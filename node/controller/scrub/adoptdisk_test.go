@@ -4,11 +4,13 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -47,6 +49,22 @@ func TestDiskIsAdoptedWithoutAWrite(t *testing.T) {
 	if after := r.keys(""); !slices.Equal(before, after) || len(r.Machine.View().Disks()) != 1 {
 		t.Errorf("the store had %q, and has %q", before, after)
 	}
+}
+
+func TestAdoptionWaitsForTheFenceOfACollection(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r, stored := forgotten(t)
+		claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim
+		r.Do(&command.RepositoryFence{Repository: r.Key, Claim: claim.Epoch, For: 20 * time.Second})
+		ended := make(chan error, 1)
+		go func() {
+			_, err := NewDiskAdopter(r.checker(1)).adopt(t.Context(), stored)
+			ended <- err
+		}()
+		time.Sleep(10 * time.Second)
+		r.Do(&command.RepositoryRelease{Repository: r.Key, Claim: claim.Epoch})
+		r.Must(<-ended)
+	})
 }
 
 func TestOnlyAnIntactDiskIsAdopted(t *testing.T) {

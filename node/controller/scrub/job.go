@@ -40,6 +40,7 @@ type job struct {
 	repaired   int64           // replicas
 	lastReport time.Time
 	latest     v1.CheckProgress
+	unmoved    [2]uint64 // two epochs between which no object has left the repository
 }
 
 func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit func(v1.CheckEvent) error) *job {
@@ -169,7 +170,7 @@ func condemned(r *gallery.Repository) *scrub.List {
 // found records and emits a finding. The scrub works on an old state, so it first rules out changes by garbage
 // collection.
 func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
-	if f.Bad() && moved(v.Repository(j.key), j.o.State.View().Repository(j.key)) {
+	if f.Bad() && j.movedSince(v.Repository(j.key)) {
 		return &gallery.Error{
 			Kind:    gallery.ErrStaleRepository,
 			Op:      "verify",
@@ -233,6 +234,17 @@ func moved(from, to *gallery.Repository) bool {
 		live[s] = true
 	}
 	return slices.ContainsFunc(from.Segments, func(s gallery.Segment) bool { return !live[s] })
+}
+
+// movedSince is moved for the current state. It compares the segments once for each epoch, and not for each finding.
+func (j *job) movedSince(from *gallery.Repository) bool {
+	now := j.o.State.View().Repository(j.key)
+	epochs := [2]uint64{from.Epoch, now.Epoch}
+	if epochs != j.unmoved && moved(from, now) {
+		return true
+	}
+	j.unmoved = epochs
+	return false
 }
 
 // ended reports whether the garbage collection that was pending in v has finished, which deletes its list.
