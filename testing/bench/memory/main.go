@@ -43,7 +43,9 @@ func main() {
 			return errors.Join(err, json.NewEncoder(os.Stdout).Encode(found))
 		}
 		b.rows = strings.Split(*rows, ",")
-		unknown := func(row string) bool { return !slices.Contains([]string{"sizes", "cores", "data", "concurrent", "full"}, row) }
+		unknown := func(row string) bool {
+			return !slices.Contains([]string{"sizes", "cores", "data", "concurrent", "full"}, row)
+		}
 		if slices.ContainsFunc(b.rows, unknown) {
 			return fmt.Errorf("-rows %q: must be a list of sizes, cores, data, concurrent and full", *rows)
 		}
