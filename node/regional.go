@@ -154,6 +154,7 @@ func (r *regional) buildStores() error {
 		Keys:       r.keys,
 		Cache:      cache,
 		AlwaysRuns: n.world.IndexRuns,
+		State:      n.machine,
 		Pool:       r.memory.reads,
 		Decoder:    r.memory.decoder,
 	})

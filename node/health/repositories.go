@@ -11,6 +11,13 @@ var (
 		Meaning:  "An index has over 80% of the segments that it may have",
 		Runbook:  indexes + "an-index-is-near-its-limit",
 	})
+	GCLimit = register(Kind{
+		Code:     "gc-limit",
+		Check:    "index",
+		Severity: warning,
+		Meaning:  "The last garbage collection came close to a limit of one run, or reached it",
+		Runbook:  "operations/maintenance.md#limits-of-a-run",
+	})
 	IndexLoading = register(Kind{
 		Code:     "index-loading",
 		Check:    "index",
@@ -22,7 +29,7 @@ var (
 		Code:     "index-cache",
 		Check:    "index",
 		Severity: warning,
-		Meaning:  "A node cannot write to its index cache",
-		Runbook:  indexes + "a-node-cannot-write-to-its-index-cache",
+		Meaning:  "A node's index cache has used 80% of its room, or cannot be written",
+		Runbook:  indexes + "an-index-cache-is-nearly-full",
 	})
 )

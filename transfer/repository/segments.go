@@ -36,6 +36,14 @@ var (
 type IndexLimits struct {
 	shared      *localindex.Shared
 	largeUpload chan struct{} // held while a segment above index.DefaultSegment is in memory
+	collectors  Collectors    // may be nil
+}
+
+// Collectors describes the nodes that may rewrite the segments of a repository.
+type Collectors interface {
+	// HandleLargeSegments is false while one of them may be of release 0.9.0 or earlier. Those split each segment above
+	// index.DefaultSegment that they rewrite, and fail if the parts do not fit into one Raft command.
+	HandleLargeSegments() bool
 }
 
 // IndexOptions configures IndexLimits.
@@ -44,11 +52,32 @@ type IndexOptions struct {
 	Reserve int64
 	// AlwaysRuns gives even the smallest index a lookup table, so that tests reach it with little data.
 	AlwaysRuns bool
+	// Collectors may be nil, which allows large segments.
+	Collectors Collectors
 }
 
 // NewIndexLimits returns limits for the repositories of one process.
 func NewIndexLimits(o IndexOptions) *IndexLimits {
-	return &IndexLimits{shared: localindex.NewShared(o.Reserve, o.AlwaysRuns), largeUpload: make(chan struct{}, 1)}
+	return &IndexLimits{
+		shared:      localindex.NewShared(o.Reserve, o.AlwaysRuns),
+		largeUpload: make(chan struct{}, 1),
+		collectors:  o.Collectors,
+	}
+}
+
+// Room returns by how many bytes a cache in dir may grow. known is false if nothing is known to limit it.
+func (l *IndexLimits) Room(dir string) (n int64, known bool) { return l.shared.Room(dir) }
+
+// CheckIndexSpace returns ErrIndexSpace if the cache has no room for the first segment of a disk with that many bytes.
+// It does not ask for more, because the repository may have most of the disk.
+func (r *Repository) CheckIndexSpace(diskSize int64) error {
+	const chunkBytes, minChunks = 16 << 10, 1024
+	chunks := max(diskSize/chunkBytes, minChunks)
+	done, err := r.allocate(min(chunks*recordBytes, index.DefaultSegment), false)
+	if err == nil {
+		done()
+	}
+	return err
 }
 
 // IndexErr returns why the cache cannot be written, or nil. That is ErrIndexSpace while it has no room for the segment

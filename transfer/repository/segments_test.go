@@ -176,3 +176,61 @@ func TestWriterThatUsesTheCacheReserve(t *testing.T) {
 		}
 	}
 }
+
+func TestIndexSpaceIsCheckedBeforeATransfer(t *testing.T) {
+	const reserve = 256 << 20
+	o := newRig(t).repo.Options
+	o.Indexes = NewIndexLimits(IndexOptions{Reserve: reserve})
+	var room int64
+	o.Indexes.shared.SpaceOf = func(string) (hostfs.Space, error) { return hostfs.Space{Total: 1 << 40, Free: reserve + room}, nil }
+	r, err := New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		room, disk int64
+		want       error
+	}{
+		{0, 512, ErrIndexSpace},
+		{1 << 20, 100 << 20, nil},
+		{1 << 20, 10 << 30, ErrIndexSpace},
+		{index.DefaultSegment, 32 << 40, nil}, // it may be sparse, or a rebuild
+	} {
+		room = c.room
+		if err := r.CheckIndexSpace(c.disk); !errors.Is(err, c.want) || !errors.Is(r.IndexErr(), c.want) {
+			t.Errorf("%+v: %v, and the cache reports %v", c, err, r.IndexErr())
+		}
+		if got, known := o.Indexes.Room(o.Cache); got != room || !known {
+			t.Errorf("%+v: room for %d bytes", c, got)
+		}
+	}
+}
+
+type earlierCollectors struct{}
+
+func (earlierCollectors) HandleLargeSegments() bool { return false }
+
+// A collection of release 0.9.0 rewrites up to 200 segments into ones of 16 MiB, and can commit at most 256.
+func TestSegmentsStaySmallForEarlierCollectors(t *testing.T) {
+	o := newRig(t).repo.Options
+	o.Indexes = NewIndexLimits(IndexOptions{Collectors: earlierCollectors{}})
+	r, err := New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	medium := func(n int) []SegmentRef { return slices.Repeat(refs(index.DefaultSegment), n) }
+	for name, c := range map[string]struct {
+		live, inputs []SegmentRef
+		want         bool
+	}{
+		"a publish":                {medium(500), medium(1), false},
+		"a collection":             {medium(500), medium(200), false},
+		"more than a command adds": {medium(500), medium(300), true},
+		"a full index":             {medium(formerLimit), medium(1), true},
+		"one that was full":        {append(medium(500), refs(index.MaxSegment)...), medium(1), true},
+	} {
+		if got := r.allowsLargeSegments(c.live, c.inputs, 1); got != c.want {
+			t.Errorf("%s may write large segments: %v", name, got)
+		}
+	}
+}

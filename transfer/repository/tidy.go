@@ -48,7 +48,7 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 	if alone {
 		defer w.repo.local.tidying.Unlock()
 	}
-	picked, worthwhile := planMerge(own, live.refs, alone)
+	picked, worthwhile := planMerge(own, live.refs, alone && w.repo.allowsLargeSegments(live.refs, own, len(own)))
 	if !worthwhile {
 		return Tidy{Own: own, Add: own}, nil
 	}
@@ -60,6 +60,18 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 		return Tidy{}, err
 	}
 	return Tidy{Own: own, Add: add, Remove: remove}, nil
+}
+
+// allowsLargeSegments reports whether a merge of inputs, of which own are not live, may write segments above
+// index.DefaultSegment. While an earlier release may collect the repository, that is allowed only once small ones exceed
+// the limits of that release.
+func (r *Repository) allowsLargeSegments(live, inputs []SegmentRef, own int) bool {
+	if c := r.local.limits.collectors; c == nil || c.HandleLargeSegments() {
+		return true
+	}
+	exceedsCommand := totalSize(inputs) > maxTidySegments*index.DefaultSegment
+	hasLarge := slices.ContainsFunc(live, func(s SegmentRef) bool { return s.Size > index.DefaultSegment })
+	return exceedsCommand || hasLarge || len(live)+own > crowded
 }
 
 // planMerge returns the indexes of the live segments to merge with own. Without fill, it picks medium ones only to keep

@@ -272,7 +272,7 @@ func (j *job) copy(
 	share := replicate.NewShare(g.Replica.Claim.Epoch)
 	defer o.Seeds.Begin(disk.ID, w, share).End()
 
-	if err := stores.CheckSegments(o.State, g.Replica.Repository()); err != nil {
+	if err := o.Repos.CheckRoom(o.State, g.Replica.Repository(), disk.Data); err != nil {
 		return err
 	}
 
@@ -325,7 +325,7 @@ func (j *job) copy(
 	if err := view.Confirm(ctx, o.State, o.Reports, listed, disk.Root, disk.Table); err != nil {
 		return err
 	}
-	return stores.CompleteAll(o.State, listed, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
+	return o.Repos.CompleteAll(o.State, listed, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
 		c := &command.ReplicaComplete{Stored: w.Stats().StoredBytes, Add: add, Remove: remove, MoreSegments: more}
 		return j.complete(ctx, disk, g, c)
 	})

@@ -23,18 +23,25 @@ func Complete(t repository.Tidy, tell func(add []gallery.Segment, remove []diges
 }
 
 // CompleteAll is Complete for any number of segments. If they need several commands, more is true for all but the last.
-func CompleteAll(state raftclient.State, t repository.Tidy,
+func (c *RepositoryCache) CompleteAll(state raftclient.State, t repository.Tidy,
 	tell func(add []gallery.Segment, remove []digest.Digest, more bool) error) error {
+	inLast := command.MaxSegmentChange
+	if c.o.SplitCommits {
+		inLast = 0
+		t = repository.Tidy{Own: t.Own, Add: t.Own}
+	}
 	return Complete(t, func(add []gallery.Segment, remove []digest.Digest) error {
 		if len(add) > command.MaxSegmentChange && raftclient.ClusterVersion(state) < feature.LargeIndexes {
 			return &gallery.Error{Kind: gallery.ErrLimit, Message: fmt.Sprintf(
 				"the disk has %d index segments, and at most %d can be committed until all nodes are upgraded",
 				len(add), command.MaxSegmentChange)}
 		}
-		for ; len(add) > command.MaxSegmentChange; add = add[command.MaxSegmentChange:] {
-			if err := tell(add[:command.MaxSegmentChange], nil, true); err != nil {
+		for len(add) > inLast {
+			n := min(len(add), command.MaxSegmentChange)
+			if err := tell(add[:n], nil, true); err != nil {
 				return err
 			}
+			add = add[n:]
 		}
 		return tell(add, remove, false)
 	})
@@ -57,7 +64,24 @@ func segmentAdvice(limit int) string {
 	return "delete versions and collect garbage, or move replicas to another store"
 }
 
-// CheckSegments fails if a repository has no room for another segment, so that a transfer ends before it sends data.
+// CheckRoom fails if a repository's index, or this node's copy of it, cannot take a disk of that size. A transfer then ends
+// before it sends data.
+func (c *RepositoryCache) CheckRoom(state raftclient.State, k gallery.RepositoryKey, diskSize int64) error {
+	if err := CheckSegments(state, k); err != nil {
+		return err
+	}
+	r, err := c.Repository(k)
+	if err != nil {
+		return err
+	}
+	if err := r.CheckIndexSpace(diskSize); err != nil {
+		const message = "the node's index cache is full; an operator must free space on its disk, or change index_cache.path"
+		return &gallery.Error{Kind: gallery.ErrLimit, Message: message, Err: err}
+	}
+	return nil
+}
+
+// CheckSegments fails if a repository has no room for another segment.
 func CheckSegments(state raftclient.State, k gallery.RepositoryKey) error {
 	needed, limit := segmentUse(state, state.View().Repository(k))
 	if needed < limit {

@@ -37,7 +37,9 @@ func (c *cluster) upload(n int, size int64) error {
 		own[i] = repository.SegmentRef{Epoch: g.Upload.Claim.Epoch, ID: id, Size: size, Chunks: size / 47}
 	}
 	done := controllertest.Completion(g, controllertest.Disk(c.disks), own[0].ID)
-	return stores.CompleteAll(c.Machine, repository.Tidy{Own: own, Add: own}, func(add []gallery.Segment, _ []digest.Digest, more bool) error {
+	repos := stores.NewRepositoryCache(stores.CacheOptions{})
+	defer repos.Close()
+	return repos.CompleteAll(c.Machine, repository.Tidy{Own: own, Add: own}, func(add []gallery.Segment, _ []digest.Digest, more bool) error {
 		done.Add, done.MoreSegments = add, more
 		_, err := c.Report(c.T.Context(), done)
 		if exists := c.View().Disk(done.Disk) != nil; err == nil && exists == more {

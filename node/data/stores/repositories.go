@@ -10,6 +10,8 @@ import (
 
 	"loggia/blobstore"
 	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
 	"loggia/transfer/collect"
 	"loggia/transfer/frame"
@@ -32,6 +34,17 @@ type CacheOptions struct {
 	Damage  *DamageQueue // is told of every corrupt or missing object that a read meets; may be nil
 	// AlwaysRuns is repository.IndexOptions.AlwaysRuns.
 	AlwaysRuns bool
+	// SplitCommits makes every disk commit its segments before its completion, as a very large one does.
+	SplitCommits bool
+	// State tells whether all nodes handle large segments. If it is nil, they do.
+	State raftclient.State
+}
+
+// collectors implements repository.Collectors.
+type collectors struct{ state raftclient.State }
+
+func (c collectors) HandleLargeSegments() bool {
+	return c.state == nil || raftclient.ClusterVersion(c.state) >= feature.LargeIndexes
 }
 
 // RepositoryCache holds the stores that are in service and caches their open repositories. It is safe for concurrent use.
@@ -66,10 +79,11 @@ type repo struct {
 
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
 	background, stop := context.WithCancel(context.Background())
+	indexes := repository.IndexOptions{Reserve: reservedSpace, AlwaysRuns: o.AlwaysRuns, Collectors: collectors{o.State}}
 	return &RepositoryCache{
 		o:          o,
 		nodes:      repository.NewNodeCache(repository.DefaultNodes),
-		indexes:    repository.NewIndexLimits(repository.IndexOptions{Reserve: reservedSpace, AlwaysRuns: o.AlwaysRuns}),
+		indexes:    repository.NewIndexLimits(indexes),
 		background: background,
 		stop:       stop,
 		stores:     map[gallery.StoreID]blobstore.Store{},

@@ -126,7 +126,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		s.in = nil
 	}
 
-	if err := stores.CheckSegments(u.o.State, row.Repository()); err != nil {
+	if err := u.o.Repos.CheckRoom(u.o.State, row.Repository(), row.Size); err != nil {
 		return err
 	}
 	got, err := u.grant(ctx, row)
@@ -386,7 +386,7 @@ func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, f
 	if cluster != nil && cluster.Version >= feature.UsedShares {
 		c.Used = res.Used
 	}
-	return stores.CompleteAll(u.o.State, res.Index, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
+	return u.o.Repos.CompleteAll(u.o.State, res.Index, func(add []gallery.Segment, remove []digest.Digest, more bool) error {
 		c.MoreSegments = more
 		c.Add = add
 		c.Remove = remove

@@ -47,7 +47,7 @@ func (h *Shared) Allocate(dir string, n int64, useReserve bool) (done func(), er
 		return func() {}, nil
 	}
 	space, unknown := h.SpaceOf(dir)
-	reserve := min(h.reserve, space.Total/20)
+	reserve := h.reserveOf(space)
 	if useReserve {
 		reserve /= 16
 	}
@@ -63,6 +63,17 @@ func (h *Shared) Allocate(dir string, n int64, useReserve bool) (done func(), er
 		defer h.mu.Unlock()
 		h.promised -= n
 	}, nil
+}
+
+func (h *Shared) reserveOf(space hostfs.Space) int64 { return min(h.reserve, space.Total/20) }
+
+// Room returns how many more bytes Allocate would grant in dir without the reserve. known is false if there is no limit.
+func (h *Shared) Room(dir string) (n int64, known bool) {
+	space, err := h.SpaceOf(dir)
+	if err != nil || h.reserve == 0 {
+		return 0, false
+	}
+	return max(0, space.Free-h.reserveOf(space)), true
 }
 
 // setFile replaces the open file of a segment with f, which may be nil. At the limit, it closes a file that has not been
