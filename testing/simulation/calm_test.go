@@ -274,6 +274,24 @@ func TestCalmQueueAfterARestart(t *testing.T) {
 	})
 }
 
+// The only voter is also the source, and restarts during the first of several related builds. That job can report its
+// failure only after the restart, so it is in its backoff when the others could start.
+func TestCalmInterruptedBuildKeepsItsPlace(t *testing.T) {
+	withCalm(t, 74, [][]string{{"a1", "b1"}}, func(c *calm) {
+		d := c.beginDayOn("a", "b", func(d *day) {
+			d.stageSuccessiveBuilds()
+			d.limitLink()
+		})
+		d.startWork()
+		c.pause(42, 42)
+		end := c.restart(c.nodes[0])
+		c.pause(57, 57)
+		end()
+		c.pause(30, 30)
+		d.finish()
+	})
+}
+
 // A recovery is no ordinary event, but the start of the second survivor is. The leader needs a moment to reach that node,
 // which meanwhile reads the catalog that the leader has written to their store.
 func TestCalmLateSurvivor(t *testing.T) {

@@ -75,11 +75,15 @@ func unrelatedBuilds(d *day) {
 
 func successiveBuilds(d *day) {
 	d.note("WORK: 3 builds that share most data")
+	d.stageSuccessiveBuilds()
+	d.slowLink()
+}
+
+func (d *day) stageSuccessiveBuilds() {
 	image, shared := d.newImage(), d.newData(buildSize*2/3)
 	for range 3 {
 		d.stage(image, slices.Concat(shared, d.newData(buildSize/18)))
 	}
-	d.slowLink()
 }
 
 func backfill(d *day) {
@@ -116,8 +120,13 @@ type day struct {
 }
 
 func (c *calm) beginDay(w workload) *day {
-	d := &day{calm: c, from: pick(c.sim, []string{"a", "a", "b"}), began: time.Now()}
-	d.to = pick(c.sim, keepIf(c.storeRegions(), func(region string) bool { return region != d.from }))
+	from := pick(c.sim, []string{"a", "a", "b"})
+	to := pick(c.sim, keepIf(c.storeRegions(), func(region string) bool { return region != from }))
+	return c.beginDayOn(from, to, w)
+}
+
+func (c *calm) beginDayOn(from, to string, w workload) *day {
+	d := &day{calm: c, from: from, to: to, began: time.Now()}
 	c.note("DAY: from %s to %s; %s leads", d.from, d.to, c.leader.name)
 	d.delivered, _ = d.inbound()
 	d.stored = c.buckets[d.to].written.Load()
@@ -144,15 +153,7 @@ func (d *day) inbound() (bytes, links int64) {
 // slowLink gives the link a bandwidth limit, or a long round trip and a low rate for each connection.
 func (d *day) slowLink() {
 	if d.oneIn(2) {
-		d.note("the link has a limit")
-		limit := v1.LimitRequest{From: d.from, To: d.to, Rate: "256KiB/s"}
-		d.update("set a limit", func(ctx context.Context, s *session) error {
-			_, err := s.PutLimit(ctx, limit)
-			return err
-		})
-		d.speedUp = func() {
-			d.update("remove the limit", func(ctx context.Context, s *session) error { return s.RemoveLimit(ctx, limit) })
-		}
+		d.limitLink()
 		return
 	}
 	d.note("the link is slow")
@@ -165,6 +166,18 @@ func (d *day) slowLink() {
 	}
 	shape(simnet.Shape{Rate: 96 << 10, Delay: 100 * time.Millisecond})
 	d.speedUp = func() { shape(simnet.Shape{}) }
+}
+
+func (d *day) limitLink() {
+	d.note("the link has a limit")
+	limit := v1.LimitRequest{From: d.from, To: d.to, Rate: "256KiB/s"}
+	d.update("set a limit", func(ctx context.Context, s *session) error {
+		_, err := s.PutLimit(ctx, limit)
+		return err
+	})
+	d.speedUp = func() {
+		d.update("remove the limit", func(ctx context.Context, s *session) error { return s.RemoveLimit(ctx, limit) })
+	}
 }
 
 // newData returns bytes that d.to will need.

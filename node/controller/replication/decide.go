@@ -24,10 +24,11 @@ const (
 // situation is the input of decide.
 type situation struct {
 	demands      []*demand
-	maxJobs      int   // that fit into the node's memory
-	inboundLimit bool  // one bandwidth limit covers all links from other regions
-	packsWanted  bool  // some work waits for the pool of packs
-	otherNodes   []int // the number of leases of each other live node of the region
+	retrying     []*demand // in a short backoff; they cannot start, but others may wait for their data
+	maxJobs      int       // that fit into the node's memory
+	inboundLimit bool      // one bandwidth limit covers all links from other regions
+	packsWanted  bool      // some work waits for the pool of packs
+	otherNodes   []int     // the number of leases of each other live node of the region
 }
 
 // decision is the output of decide. Each waiting replica is in either start or waits, in the order of the queue.
@@ -48,11 +49,14 @@ func decide(s situation) decision {
 		firstOfDisk: map[gallery.DiskID]*demand{},
 		queued:      map[gallery.RegionName]int{},
 		followers:   map[gallery.RegionName]int{},
+		trailing:    map[*demand]bool{},
+		resumes:     map[*demand]bool{},
 	}
 	queue := slices.SortedFunc(slices.Values(s.demands), compareUrgency)
 	for _, r := range queue {
 		p.index(r)
 	}
+	p.findInterrupted(queue)
 
 	for _, r := range queue {
 		switch r.phase {
@@ -103,6 +107,9 @@ type planner struct {
 	ahead       []*demand                  // the visited replicas that have a job on any node, or keep a slot while they are measured
 	queued      map[gallery.RegionName]int // the visited replicas that wait for a slot, by link
 	followers   map[gallery.RegionName]int // and those that wait for shared data
+	interrupted []*demand
+	trailing    map[*demand]bool // the replicas that wait for the data of an interrupted one
+	resumes     map[*demand]bool // and those that they wait for
 	questions   []question
 }
 
@@ -205,17 +212,26 @@ func (p *planner) askAboutSize(r, other *demand) {
 // start meanwhile.
 func (p *planner) askAboutSharedData(r *demand) waitReason {
 	why := noWait
-	for _, other := range p.ahead {
-		if other.stalled() || !other.worthWaitingFor() || !r.undecidedAbout(other) {
-			continue
-		}
-		if r.phase == waiting && p.followers[r.bestLink()] >= maxFollowers {
+	ask := func(other *demand) {
+		switch {
+		case !r.undecidedAbout(other):
+		case r.phase == waiting && p.followers[r.bestLink()] >= maxFollowers:
 			p.askAboutSize(r, other)
 			why = waitSlot
-			continue
+		default:
+			p.questions = append(p.questions, question{r, other})
+			why = waitMeasurement
 		}
-		p.questions = append(p.questions, question{r, other})
-		why = waitMeasurement
+	}
+	for _, other := range p.ahead {
+		if !other.stalled() && other.worthWaitingFor() {
+			ask(other)
+		}
+	}
+	for _, other := range p.interrupted {
+		if r.trails(other) {
+			ask(other)
+		}
 	}
 	return why
 }
@@ -271,7 +287,7 @@ func (p *planner) obstacle(r *demand) waitReason {
 	}
 	for _, key := range r.after {
 		newer := p.byKey[key]
-		if newer == nil || !newer.worthWaitingFor() || r.outruns(newer) {
+		if newer == nil || !newer.worthWaitingFor() || r.outruns(newer) || p.resumes[r] {
 			continue
 		}
 		if !newer.stalled() || r.ownLinks(newer) == 0 {
@@ -315,6 +331,9 @@ func (p *planner) isProbed(r *demand) bool {
 
 // givesWay returns why a replica must not run beside the more urgent jobs, even with a free slot.
 func (p *planner) givesWay(r *demand) waitReason {
+	if p.trailing[r] {
+		return waitSharedData
+	}
 	sameLimit := func(other *demand) bool { return p.inboundLimit && !r.local() && !other.local() }
 	for _, other := range p.ahead {
 		switch {

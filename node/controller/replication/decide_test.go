@@ -54,6 +54,9 @@ var traits = map[string]func(*demand){
 	"big":     func(r *demand) { r.needs, r.space = 60, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
 	"tiny":    func(r *demand) { r.needs, r.space = 40, gallery.Capacity{Total: 200, Free: 150, Reserve: 50} },
 	"bucket":  func(r *demand) { r.needs = 60 },
+	"half":    func(r *demand) { r.received, r.least, r.most = 32<<20, 32<<20, 32<<20 },
+	"little":  func(r *demand) { r.received = 1 << 20 },
+	"backoff": func(r *demand) { r.phase = retrying },
 	"slot2":   func(r *demand) { r.key.Slot = 2 },
 	"older":   func(r *demand) { r.after = []gallery.ReplicaKey{{Disk: "a", Region: "here"}} },
 }
@@ -172,6 +175,18 @@ func TestDecide(t *testing.T) {
 		{"one with a further link does", usual, "a s twin runs, b s+w twin", "b" + shared},
 		{"unless it is a release", usual, "a s twin runs, b s+w twin release", "start b"},
 
+		{"an interrupted build keeps its place", usual, "a w twin, b w twin half", "start b; a" + shared},
+		{"also before a newer release", usual, "a w twin release, b w twin half older", "start b; a" + shared},
+		{"and a job that has just begun", usual, "a w twin runs little, b w twin half", "stop a; start b"},
+		{"and while it saves its data", usual, "a w twin, b w twin half stops", "a" + shared},
+		{"and through a short backoff", usual, "a w twin, b w twin half backoff", "a" + shared},
+		{"both are measured for that", usual, "a w unknown, b w unknown half backoff", "a" + checking + "; measure a; measure b"},
+		{"it does not keep it for little data", usual, "a w twin release, b w twin little older", "start a; b: after a newer release"},
+		{"nor before an unrelated release", usual, "a w alien release, b w twin half older", "start a; b: after a newer release"},
+		{"nor before a priority", usual, "a w twin high, b w twin half", "start a; b" + shared},
+		{"nor before a job that has as much", usual, "a w twin half runs, b w twin half", "b" + shared},
+		{"nor if it has stalled", usual, "a w twin, b w twin half evicted", "start a; b" + shared},
+
 		{"unrelated builds run together", usual, "a w twin runs, b w alien", "start b"},
 		{"as do those that share little", usual, "a w twin runs, b w cousin", "start b"},
 		{"or go to different repositories", usual, "a w twin runs, b w twin store2", "start b"},
@@ -240,7 +255,14 @@ func TestDecide(t *testing.T) {
 		{"but not for one that does nothing", idleNode, "a s down handover offered", "start a"},
 	} {
 		s := c.situation
-		s.demands, s.maxJobs = parseDemands(c.demands), cmp.Or(s.maxJobs, 8)
+		s.maxJobs = cmp.Or(s.maxJobs, 8)
+		for _, r := range parseDemands(c.demands) {
+			if r.phase == retrying {
+				s.retrying = append(s.retrying, r)
+			} else {
+				s.demands = append(s.demands, r)
+			}
+		}
 		if got := describeDecision(decide(s)); got != c.want {
 			t.Errorf("%s: %s\n got %q\nwant %q", c.name, c.demands, got, c.want)
 		}
@@ -260,7 +282,8 @@ func TestDecisionsSettle(t *testing.T) {
 				phase = pick("", "runs", "runs", "stalls", "hangs", "writes")
 			}
 			items = append(items, fmt.Sprintln(i, pick("w", "s", "n", "w+s", "s+n", "here", "x down"), phase,
-				pick("", "", "high", "low", "withdrawn"), pick("", "twin", "part", "alien", "small"), pick("", "release", "new"), pick("", "store2")))
+				pick("", "", "high", "low", "withdrawn"), pick("", "twin", "part", "alien", "small"), pick("", "release", "new"), pick("", "store2"),
+				pick("", "", "", "half", "little")))
 		}
 		s.demands = parseDemands(strings.Join(items, ","))
 		epoch := uint64(0)

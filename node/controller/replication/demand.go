@@ -30,6 +30,7 @@ const (
 	running         // on this node
 	elsewhere       // on another node of the region
 	stopping        // its job on this node is saving its data and releasing its lease
+	retrying        // its last job has failed, and the backoff is short
 )
 
 // demand is what the scheduler knows about an incomplete replica of its region.
@@ -55,6 +56,7 @@ type demand struct {
 	smallDisk    bool     // the whole disk stores less than smallDiskBytes
 	size         int64    // an upper bound of the missing bytes
 	least, most  int64    // bounds of the part of them that is not in the store yet
+	received     int64    // by all its jobs so far
 
 	space    gallery.Capacity // of the target store
 	needs    int64            // bytes that it has yet to write there; 0 while it waits and is not measured

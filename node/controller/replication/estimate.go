@@ -13,6 +13,10 @@ import (
 // sampleSize is how many of a disk's missing chunks an estimate keeps at least. An overlap of 5% then has 25 of them.
 const sampleSize = 512
 
+// leastWakeBytes is the least that an unfinished comparison reports. One that has found less is about to end or to find
+// more, and each report costs a pass over the queue.
+const leastWakeBytes = 8 << 20
+
 // estimate describes the data of a disk that a repository lacks. The zero value knows nothing. It is immutable.
 type estimate struct {
 	bytes int64 // stored; a lower bound unless whole
@@ -140,12 +144,12 @@ func (t *tally) estimate() estimate {
 	return e
 }
 
-// watch calls wake once, when the tally is done or has twice the bytes that the caller has seen.
+// watch calls wake once, when the tally is done or has twice the bytes that the caller has seen, and leastWakeBytes.
 func (t *tally) watch(seen int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.watched = true
-	t.wakeAt = 2 * seen
+	t.wakeAt = max(2*seen, leastWakeBytes)
 	t.wakeIfDue()
 }
 

@@ -32,7 +32,10 @@ type history struct {
 	linksDown     bool      // at the last step
 	linkReturned  bool      // since its last job started
 	lackedSpace   bool      // since then
+	retryAt       time.Time // the end of the last backoff that was seen
+	shortBackoff  bool      // that backoff was short
 	need          spaceNeed
+	receipts      receipts
 }
 
 // observer collects the input of one decision from the cluster state, the table of links and the jobs. Loop.mu is held.
@@ -68,7 +71,11 @@ func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
 			continue
 		}
 		histories[row.Key] = cmp.Or(l.histories[row.Key], &history{})
-		if r := o.demand(row, histories[row.Key]); r != nil {
+		switch r := o.demand(row, histories[row.Key]); {
+		case r == nil:
+		case r.phase == retrying:
+			s.retrying = append(s.retrying, r)
+		default:
 			s.demands = append(s.demands, r)
 		}
 	}
@@ -80,7 +87,7 @@ func (l *Loop) limitsAllLinks(limit *gallery.Limit) bool {
 	return limit.Key == gallery.LimitKey{To: l.o.Region} || limit.Key == gallery.LimitKey{ToNode: l.o.Self}
 }
 
-// demand describes a replica. It returns nil for one that has no job, and that this node cannot start now.
+// demand describes a replica. It returns nil for one that has no job, and that this node cannot start now or soon.
 func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r := &demand{key: row.Key, wanted: row.Wanted, tieBreak: o.tieBreaker(row), storeDown: o.o.Repos.Down(row.Store) != nil}
 	if store := o.v.Store(row.Store); store != nil && store.State == gallery.StoreOK && o.o.Repos.Unwritable(row.Store) {
@@ -93,12 +100,13 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	r.links, r.linksDown = o.links(complete)
 	r.handOver = r.storeDown && len(o.others) > 0 || r.linksDown && slices.ContainsFunc(r.links, o.othersMayReach)
 	if h.linksDown && !r.linksDown {
-		*h = history{linkReturned: true, reindexUntil: h.reindexUntil, need: h.need}
+		*h = history{linkReturned: true, reindexUntil: h.reindexUntil, need: h.need, receipts: h.receipts}
 		if m := o.measurements[row.Key]; m != nil {
 			m.retryAt = time.Time{}
 		}
 	}
 	h.linksDown = r.linksDown
+	r.received = h.receipts.update(row, o.jobs[row.Key])
 
 	switch j := o.jobs[row.Key]; {
 	case row.Claim != nil && row.Claim.Node != o.o.Self:
@@ -119,6 +127,8 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 		if !h.offered.IsZero() {
 			r.offered = o.now.Sub(h.offered).Abs()
 		}
+	case r.received > 0 && o.o.Repos.Has(row.Store) && h.retriesSoon(row, o.now):
+		r.phase = retrying
 	default:
 		return nil
 	}

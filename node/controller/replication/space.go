@@ -95,6 +95,7 @@ func (o *observer) describeSpace(r *demand, row *gallery.Replica, h *history, st
 			r.needs = h.need.bytes
 			earliest(&o.next, o.now.Add(spacePollInterval))
 		}
+	case retrying:
 	case elsewhere:
 		r.needs = unwritten(stored, row.Progress, 0)
 	default:

@@ -145,7 +145,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, 
 	}
 
 	old := l.histories[r.key]
-	l.histories[r.key] = &history{linksDown: r.linksDown, reindexUntil: old.reindexUntil, need: old.need}
+	l.histories[r.key] = &history{linksDown: r.linksDown, reindexUntil: old.reindexUntil, need: old.need, receipts: old.receipts}
 	l.jobs[r.key] = j
 	l.jobCount.Add(1)
 	work.Go(func() {
