@@ -79,7 +79,8 @@ const (
 type Loop struct {
 	o        Options
 	wake     schedule.Trigger
-	jobCount atomic.Int64 // len(jobs), for transfers, which must not wait for a step
+	measured schedule.Trigger // a comparison has a result
+	jobCount atomic.Int64     // len(jobs), for transfers, which must not wait for a step
 
 	measurementPool *buffer.Pool
 
@@ -93,6 +94,7 @@ func New(o Options) *Loop {
 	return &Loop{
 		o:               o,
 		wake:            schedule.NewTrigger(),
+		measured:        schedule.NewTrigger(),
 		measurementPool: buffer.New(maxMeasurements * measurementBytes),
 		jobs:            map[gallery.ReplicaKey]*job{},
 		measurements:    map[gallery.ReplicaKey]*measurement{},
@@ -109,7 +111,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		next := l.step(ctx, v, &work)
 		return max(0, next.Sub(l.o.Clock.Now())) + 10*time.Millisecond // just after it is due
 	}
-	return schedule.Reconciler{State: l.o.State, Step: step, Trigger: l.wake, Throttle: true}.Run(ctx)
+	return schedule.Reconciler{State: l.o.State, Step: step, Trigger: l.wake, Throttle: true, Hints: l.measured}.Run(ctx)
 }
 
 // watchLinks requests a step when a link goes up or down while replicas are incomplete, at most once a second.

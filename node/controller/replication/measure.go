@@ -139,7 +139,7 @@ func (l *Loop) startMeasurement(ctx context.Context, r *demand, m *measurement, 
 	m.stop()
 	ctx = peer.WithMeasurement(ctx)
 	ctx, cancel := context.WithCancel(peer.WithClass(ctx, func() pace.Class { return classOf(r.rank) }))
-	t := newTally(l.Poke)
+	t := newTally(l.measured.Poke)
 	m.tally = t
 	m.cancel = cancel
 	earlier := m.nodes

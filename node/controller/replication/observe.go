@@ -34,6 +34,7 @@ type history struct {
 	lackedSpace   bool      // since then
 	retryAt       time.Time // the end of the last backoff that was seen
 	shortBackoff  bool      // that backoff was short
+	tieBreak      uint64
 	need          spaceNeed
 	receipts      receipts
 }
@@ -47,6 +48,7 @@ type observer struct {
 	backlog   *backlog
 	others    []gallery.NodeID // the region's other live nodes
 	reached   map[gallery.RegionName]bool
+	targets   map[gallery.RepositoryKey]targetState
 	storeIdle map[gallery.StoreID]time.Duration // for which jobs have waited for each store, and it has completed nothing
 }
 
@@ -55,6 +57,7 @@ func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
 	o := &observer{Loop: l, v: v, now: now, next: now.Add(time.Minute)}
 	o.backlog = newBacklog(v, l.o.Region)
 	o.reached = map[gallery.RegionName]bool{}
+	o.targets = map[gallery.RepositoryKey]targetState{}
 	s := situation{maxJobs: maxJobs(l.o.Pool), inboundLimit: slices.ContainsFunc(v.Limits(), l.limitsAllLinks)}
 	s.packsWanted = l.o.Pool.Contended()
 	o.storeIdle = l.storeIdleTimes()
@@ -87,12 +90,32 @@ func (l *Loop) limitsAllLinks(limit *gallery.Limit) bool {
 	return limit.Key == gallery.LimitKey{To: l.o.Region} || limit.Key == gallery.LimitKey{ToNode: l.o.Self}
 }
 
+// targetState is what the replicas of one repository have in common.
+type targetState struct {
+	storeDown   bool
+	fencedUntil time.Time
+}
+
+func (o *observer) target(row *gallery.Replica) targetState {
+	t, known := o.targets[row.Repository()]
+	if known {
+		return t
+	}
+	t.fencedUntil = o.v.Repository(row.Repository()).FencedUntil
+	t.storeDown = o.o.Repos.Down(row.Store) != nil
+	if store := o.v.Store(row.Store); store != nil && store.State == gallery.StoreOK && o.o.Repos.Unwritable(row.Store) {
+		t.storeDown = true // another node can write to it
+	}
+	o.targets[row.Repository()] = t
+	return t
+}
+
 // demand describes a replica. It returns nil for one that has no job, and that this node cannot start now or soon.
 func (o *observer) demand(row *gallery.Replica, h *history) *demand {
-	r := &demand{key: row.Key, wanted: row.Wanted, tieBreak: o.tieBreaker(row), storeDown: o.o.Repos.Down(row.Store) != nil}
-	if store := o.v.Store(row.Store); store != nil && store.State == gallery.StoreOK && o.o.Repos.Unwritable(row.Store) {
-		r.storeDown = true // another node can write to it
+	if h.tieBreak == 0 {
+		h.tieBreak = o.tieBreaker(row)
 	}
+	r := &demand{key: row.Key, wanted: row.Wanted, tieBreak: h.tieBreak, storeDown: o.target(row).storeDown}
 	if o.jobs[row.Key] == nil && row.Claim == nil && o.storeIdle[row.Store] >= storeTimeout {
 		r.storeDown = true // nothing should wait for a replica that would only join the hanging jobs
 	}
@@ -217,7 +240,7 @@ func (o *observer) describeJob(r *demand, j *job) {
 // isDue reports whether this node may start a replica now. The return of a link ends the backoff that its failure caused.
 func (o *observer) isDue(row *gallery.Replica, h *history) bool {
 	// During the fence of a garbage collection, a job would only repeat a completion that is rejected.
-	if until := o.v.Repository(row.Repository()).FencedUntil; until.After(o.now) {
+	if until := o.target(row).fencedUntil; until.After(o.now) {
 		earliest(&o.next, until)
 		return false
 	}

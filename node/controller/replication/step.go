@@ -140,7 +140,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, 
 	j.nodes, m.nodes = m.nodes, nil
 	// A job that adopts packs does not count them as missing, but other builds cannot find them in the repository yet.
 	if !m.missing.done && len(j.row.Epochs()) == 0 {
-		j.tally = newTally(l.Poke)
+		j.tally = newTally(l.measured.Poke)
 		m.tally = j.tally
 	}
 

@@ -22,6 +22,8 @@ type Reconciler struct {
 	Trigger Trigger
 	// Throttle limits a Step that scans many rows to 5% of a CPU while the state keeps changing. A Poke bypasses it.
 	Throttle bool
+	// Hints is optional. It works like Trigger, but waits for the throttle, so that it can share a step with other events.
+	Hints Trigger
 }
 
 // Trigger wakes one loop, such as a Reconciler for events outside the cluster state.
@@ -37,10 +39,18 @@ func (t Trigger) Poke() {
 	}
 }
 
+func (t Trigger) clear() {
+	select {
+	case <-t:
+	default:
+	}
+}
+
 // Run calls Step until ctx ends, and then returns nil.
 func (r Reconciler) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		began := time.Now()
+		r.Hints.clear()
 		v, watch := r.State.Watched()
 		timeout := r.Step(ctx, v)
 		if timeout <= 0 {
@@ -65,12 +75,19 @@ func (r Reconciler) wait(ctx context.Context, watch *state.Watch, atLeast, timeo
 			_ = watch.Wait(ctx) // a timeout also ends the wait
 		}
 	}()
+	throttled := time.Now().Add(atLeast)
 	select {
 	case <-done:
 	case <-r.Trigger:
-		cancel()
-		<-done
+	case <-r.Hints:
+		select {
+		case <-time.After(time.Until(throttled)):
+		case <-done:
+		case <-r.Trigger:
+		}
 	}
+	cancel()
+	<-done
 }
 
 // Workers keeps one goroutine for each item that the cluster state lists, so that a slow item delays no other.

@@ -42,3 +42,27 @@ func TestReconcilerWakesOnChangePokeAndTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestHintsWaitForTheThrottle(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		trigger, hints, began := NewTrigger(), NewTrigger(), time.Now()
+		// A step takes 100 ms. The second hint shares the step of a poke, and the third comes after the throttle.
+		time.AfterFunc(time.Second, hints.Poke)
+		time.AfterFunc(2200*time.Millisecond, hints.Poke)
+		time.AfterFunc(2500*time.Millisecond, trigger.Poke)
+		time.AfterFunc(7*time.Second, hints.Poke)
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		var steps []int64
+		err := Reconciler{Trigger: trigger, Hints: hints, Throttle: true,
+			State: nodetest.State(state.New().View),
+			Step: func(context.Context, *state.View) time.Duration {
+				steps = append(steps, time.Since(began).Milliseconds())
+				time.Sleep(100 * time.Millisecond)
+				return 10 * time.Second
+			}}.Run(ctx)
+		if want := []int64{0, 2000, 2500, 7000}; err != nil || !slices.Equal(steps, want) {
+			t.Errorf("steps at %v ms, want %v; error %v", steps, want, err)
+		}
+	})
+}
