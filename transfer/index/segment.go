@@ -11,7 +11,6 @@ import (
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
-	"loggia/transfer/pack"
 )
 
 // Segment is an open index segment. It keeps the fan-out table in memory (at most 256 KiB), and the lookup table too if
@@ -461,51 +460,6 @@ func decodeChunks(b []byte) []chunk.Ref {
 		refs[i] = decodeChunk(b[i*chunkSize:])
 	}
 	return refs
-}
-
-// Packs calls fn for every pack and its directory, in segment order. The directory comes from the segment and is not
-// verified against the pack's id.
-func (s *Segment) Packs(fn func(Pack, *pack.Directory) error) error {
-	r := s.scratch()
-	defer s.scratchPool.Put(r)
-	for n := range s.head.packs {
-		p, err := s.pack(r, n)
-		if err != nil {
-			return err
-		}
-		dir, err := s.directory(r, n, p)
-		if err != nil {
-			return err
-		}
-		if err := fn(p.Pack, dir); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *Segment) directory(r *scratch, n uint32, p packRecord) (*pack.Directory, error) {
-	if p.frames == 0 || p.frames > pack.MaxFrames || uint64(p.first)+uint64(p.frames) > uint64(s.head.frames) {
-		return nil, damaged("pack %s has %d frames from %d", p.ID.Short(), p.frames, p.first)
-	}
-	dir := &pack.Directory{Kind: p.Kind}
-	chunks := 0
-	for i := p.first; i < p.first+p.frames; i++ {
-		f, err := s.frame(r, i)
-		if err != nil {
-			return nil, err
-		}
-		chunks += int(f.chunks)
-		if f.pack != n || chunks > pack.MaxChunks {
-			return nil, damaged("frame %d of pack %s", i, p.ID.Short())
-		}
-		refs, err := s.refs(r, f)
-		if err != nil {
-			return nil, err
-		}
-		dir.Frames = append(dir.Frames, pack.Frame{ID: f.id, Offset: int64(f.offset), Stored: f.stored, Plain: f.plain, Chunks: refs})
-	}
-	return dir, nil
 }
 
 // readAt fills b. A truncated file gives ErrDamaged.
