@@ -65,7 +65,7 @@ var bugs = []bug{
 	{name: "frames from a client are not verified", rule: "D3", file: "transfer/intake/frames.go", pkg: "transfer/intake", tests: ".",
 		right: "if got := ids[i]; got != ref.ID {", wrong: "if got := ids[i]; got.IsZero() {"},
 	{name: "spans are adopted whose base is gone", rule: "D2", file: "transfer/intake/adopt.go", pkg: "transfer/intake", tests: ".",
-		right: "if err != nil || !s.hasAllChunks(leaf) {", wrong: "if err != nil {"},
+		right: "if err != nil || !s.hasAllChunks(leaf, old) {", wrong: "if err != nil {"},
 	{name: "a corrupt pack is adopted", rule: "D3", file: "transfer/repository/adopt.go", pkg: "transfer/repository", tests: "Adopt",
 		right: "!w.opts.AdoptUnverified {", wrong: "false {"},
 	{name: "a restarted node reuses an upload's lease", rule: "D4", file: "node/data/upload/uploads.go", pkg: "testing/simulation",

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
 )
@@ -72,17 +71,17 @@ func (s *Session) adoptSpan(ctx context.Context, f finished) error {
 		return err
 	}
 	leaf, err := s.decodeLeaf(f.leaf.Span, node)
-	if err != nil || !s.hasAllChunks(leaf) {
+	if err != nil {
 		return nil
 	}
-	return s.finish(ctx, f.leaf.Span, leaf, node)
+	old, err := s.fromBases(leaf.Distinct())
+	if err != nil || !s.hasAllChunks(leaf, old) {
+		return nil
+	}
+	return s.finish(ctx, f.leaf.Span, leaf, node, old)
 }
 
-func (s *Session) hasAllChunks(leaf *manifest.Leaf) bool {
-	for _, ref := range leaf.Distinct() {
-		if _, err := s.frameOf(0, chunk.Ref{ID: ref.ID}); err != nil {
-			return false
-		}
-	}
-	return true
+func (s *Session) hasAllChunks(leaf *manifest.Leaf, old baseFrames) bool {
+	missing, err := s.repo.missingChunks(leaf.Distinct(), old)
+	return err == nil && len(missing) == 0
 }

@@ -90,7 +90,7 @@ func TestStoreErrorIsFinal(t *testing.T) {
 	if _, err := attempt(s, d); !errors.Is(err, blobstore.ErrUnavailable) {
 		t.Fatalf("got %v", err)
 	}
-	if _, err := s.frameOf(0, chunk.Ref{ID: chunk.Hash([]byte("lost")), Length: 4}); !errors.Is(err, blobstore.ErrUnavailable) {
+	if _, err := s.frameOf(0, chunk.Ref{ID: chunk.Hash([]byte("lost")), Length: 4}, nil); !errors.Is(err, blobstore.ErrUnavailable) {
 		t.Errorf("a leaf whose chunk the store error has lost: %v", err)
 	}
 	store.left.Store(1 << 40)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
@@ -95,15 +96,45 @@ func (s *Session) addBaseChunks(refs []chunk.Ref) error {
 	})
 }
 
-// baseFrame looks up a base version's chunk in the live index. It does not find other chunks of the repository, so a
-// client learns nothing about data that it may not read.
-func (s *Session) baseFrame(id chunk.ID) (manifest.Frame, bool, error) {
-	if _, ok, err := s.bases.Get(id); err != nil || !ok {
-		return manifest.Frame{}, false, err
+// baseFrames maps chunks of the base versions to frames that hold them.
+type baseFrames map[chunk.ID]*manifest.Frame
+
+// storedFrame identifies a frame with its chunk list. The frame's id does not, because packs can split it differently.
+type storedFrame struct {
+	pack   digest.Digest
+	offset int64
+}
+
+// fromBases looks up those refs in the live index that a base version has. It does not find other chunks of the
+// repository, so a client learns nothing about data that it may not read.
+func (s *Session) fromBases(refs []chunk.Ref) (baseFrames, error) {
+	var ids []chunk.ID
+	for _, ref := range refs {
+		_, ok, err := s.bases.Get(ref.ID)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			ids = append(ids, ref.ID)
+		}
 	}
-	loc, ok, err := s.View.Lookup(id)
-	if err != nil || !ok || loc.Kind != pack.Data {
-		return manifest.Frame{}, false, err
-	}
-	return frameAt(loc)
+
+	old := make(baseFrames, len(ids))
+	var last *manifest.Frame // shared by its chunks
+	var lastAt storedFrame
+	err := s.View.LookupAll(ids, func(i int, loc index.Location) error {
+		if loc.Kind != pack.Data {
+			return nil
+		}
+		if at := (storedFrame{loc.Pack, loc.FrameOffset}); last == nil || at != lastAt {
+			f, _, err := frameAt(loc)
+			if err != nil {
+				return err
+			}
+			last, lastAt = &f, at
+		}
+		old[ids[i]] = last
+		return nil
+	})
+	return old, err
 }

@@ -41,7 +41,7 @@ func (s *Session) leaf(ctx context.Context, span int64, node []byte) error {
 	if err != nil || wait {
 		return err
 	}
-	return s.finish(ctx, span, leaf, node)
+	return s.finish(ctx, span, leaf, node, old)
 }
 
 func (s *Session) decodeLeaf(span int64, node []byte) (*manifest.Leaf, error) {
@@ -62,24 +62,9 @@ func (s *Session) isDone(span int64, id chunk.ID) bool {
 	return ok && f.leaf.ID == id
 }
 
-// fromBases returns the ids of the refs that a base version provides.
-func (s *Session) fromBases(refs []chunk.Ref) (map[chunk.ID]bool, error) {
-	old := make(map[chunk.ID]bool)
-	for _, ref := range refs {
-		_, ok, err := s.baseFrame(ref.ID)
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			old[ref.ID] = true
-		}
-	}
-	return old, nil
-}
-
 // deferLeaf adds the leaf to s.pending if one of its chunks is neither in old nor stored, and reports whether it did.
 // No wake-up is lost, because a chunk is stored before frameStored checks for leaves that wait for it.
-func (s *Session) deferLeaf(span int64, node []byte, refs []chunk.Ref, old map[chunk.ID]bool) (bool, error) {
+func (s *Session) deferLeaf(span int64, node []byte, refs []chunk.Ref, old baseFrames) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dropPending(span)
@@ -135,8 +120,12 @@ func (s *Session) frameStored(refs []chunk.Ref, stored int64) error {
 		if err != nil {
 			return err
 		}
+		old, err := s.fromBases(leaf.Distinct())
+		if err != nil {
+			return err
+		}
 		// Another request already accepted this leaf, so canceling the current one must not lose it.
-		if err := s.finish(s.lifetime, p.span, leaf, p.node); err != nil {
+		if err := s.finish(s.lifetime, p.span, leaf, p.node, old); err != nil {
 			return err
 		}
 	}
@@ -166,8 +155,8 @@ func (s *Session) resolve(refs []chunk.Ref, stored int64) []*pending {
 }
 
 // finish stores a leaf whose chunks all exist, and the table leaf that lists their frames.
-func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, node []byte) error {
-	table, err := manifest.NewTableLeaf(leaf, func(ref chunk.Ref) (manifest.Frame, error) { return s.frameOf(span, ref) })
+func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, node []byte, old baseFrames) error {
+	table, err := manifest.NewTableLeaf(leaf, func(ref chunk.Ref) (manifest.Frame, error) { return s.frameOf(span, ref, old) })
 	if err != nil {
 		return err
 	}
@@ -193,13 +182,13 @@ func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, n
 }
 
 // frameOf returns a frame that holds the chunk. It prefers this upload's frames to those of base versions.
-func (s *Session) frameOf(span int64, ref chunk.Ref) (manifest.Frame, error) {
+func (s *Session) frameOf(span int64, ref chunk.Ref, old baseFrames) (manifest.Frame, error) {
 	f, ok, err := s.repo.frame(ref.ID)
-	if err == nil && !ok {
-		f, ok, err = s.baseFrame(ref.ID)
+	if ok || err != nil {
+		return f, err
 	}
-	if err == nil && !ok {
-		err = &UnresolvedError{Span: span, Chunk: ref.ID}
+	if base := old[ref.ID]; base != nil {
+		return *base, nil
 	}
-	return f, err
+	return f, &UnresolvedError{Span: span, Chunk: ref.ID}
 }

@@ -64,11 +64,11 @@ func (u *uploadStore) owns(id chunk.ID) (bool, error) {
 }
 
 // missingChunks returns the refs that are neither in old nor in a frame of this upload. It needs one lookup per frame.
-func (u *uploadStore) missingChunks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]struct{}, error) {
+func (u *uploadStore) missingChunks(refs []chunk.Ref, old baseFrames) (map[chunk.ID]struct{}, error) {
 	missing := make(map[chunk.ID]struct{})
 	stored := make(map[chunk.ID]struct{})
 	for _, ref := range refs {
-		if _, ok := stored[ref.ID]; ok || old[ref.ID] {
+		if _, ok := stored[ref.ID]; ok || old[ref.ID] != nil {
 			continue
 		}
 		f, own, err := u.frame(ref.ID)
