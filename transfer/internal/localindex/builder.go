@@ -22,8 +22,8 @@ import (
 // policy decides when runs are built. Tests scale it down.
 type policy struct {
 	smallChunks  int64 // a segment with up to this many chunks is searched in memory; any other costs a read
-	maxLarge     int   // large segments that a List searches directly, without requesting a run
-	maxSmall     int   // the same for small ones
+	maxLarge     int   // large segments that a List without runs searches directly, without requesting one
+	maxSmall     int   // small segments that any List searches directly, without requesting a run
 	maxBacklog   int   // segments that a List searches directly, without waiting for a run
 	batchEntries int64 // entries that are sorted in memory, at 8 bytes each
 }

@@ -296,3 +296,15 @@ func TestTableLeavesTheReserveFree(t *testing.T) {
 	}
 	g.compare(l, idOf(777), nil)
 }
+
+// The first read after a restart has to verify every segment that no run covers.
+func TestIndexWithRunsCoversEveryLargeSegment(t *testing.T) {
+	g := newRig(t)
+	refs := g.publishDistinct(4)
+	g.settle(g.open(refs[:3]))
+	l := g.open(refs)
+	g.settle(l)
+	if direct := l.currentPlan().direct; len(direct) > 0 {
+		t.Errorf("no run covers the segments %v", direct)
+	}
+}

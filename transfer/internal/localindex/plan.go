@@ -112,7 +112,7 @@ func (l *List) request(p *plan) {
 		}
 	}
 	var wanted []*segment
-	if len(large) > x.policy.maxLarge {
+	if len(large) > x.policy.maxLarge || len(p.runs) > 0 { // after a restart, the first read verifies all that are left
 		wanted = large
 	}
 	if len(small) > x.policy.maxSmall {
