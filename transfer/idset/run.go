@@ -15,12 +15,17 @@ import (
 	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 	"loggia/transfer/idmap"
+	"loggia/transfer/internal/idfilter"
 )
 
 const (
 	recordSize  = digest.Size + 8
 	pageRecords = 4096 / recordSize
 	pageSize    = pageRecords * recordSize // bytes that a lookup reads at once
+
+	// maxFiltered is the most records of a run that has a filter in memory, at 2 bytes each. Most runs are this small, and
+	// their filters take at most 8 MiB together.
+	maxFiltered = fanin * DefaultLimit
 )
 
 // run is an immutable file of (id, value) records, sorted by id.
@@ -28,7 +33,8 @@ type run struct {
 	f      *os.File
 	level  int
 	count  int
-	fences []uint64 // first eight bytes of each page's first id
+	fences []uint64        // first eight bytes of each page's first id
+	filter idfilter.Filter // nil if the run is too large
 	pages  sync.Pool
 }
 
@@ -36,6 +42,9 @@ func prefix(id []byte) uint64 { return binary.BigEndian.Uint64(id) }
 
 // get searches the page that may hold id. If several pages start with the same eight bytes, it searches each of them.
 func (r *run) get(id chunk.ID) (uint64, bool, error) {
+	if r.filter != nil && !r.filter.MayHave(id) {
+		return 0, false, nil
+	}
 	want := prefix(id[:])
 	page := sort.Search(len(r.fences), func(i int) bool { return r.fences[i] >= want })
 	for page = max(page-1, 0); page < len(r.fences) && r.fences[page] <= want; page++ {
@@ -71,17 +80,25 @@ type runWriter struct {
 	w   *bufio.Writer
 }
 
-func newRunWriter(dir string) (*runWriter, error) {
+// newRunWriter returns a writer for up to that many records.
+func newRunWriter(dir string, records int) (*runWriter, error) {
 	f, err := hostfs.CreateUnlinked(dir, ".idset-")
 	if err != nil {
 		return nil, fmt.Errorf("spill id set: %w", err)
 	}
-	return &runWriter{run: &run{f: f}, w: bufio.NewWriterSize(f, 256<<10)}, nil
+	r := &run{f: f}
+	if records <= maxFiltered {
+		r.filter = idfilter.New(records)
+	}
+	return &runWriter{run: r, w: bufio.NewWriterSize(f, 256<<10)}, nil
 }
 
 func (w *runWriter) add(record []byte) {
 	if w.run.count%pageRecords == 0 {
 		w.run.fences = append(w.run.fences, prefix(record))
+	}
+	if w.run.filter != nil {
+		w.run.filter.Add(chunk.ID(record[:digest.Size]))
 	}
 	w.run.count++
 	w.w.Write(record) // Flush reports any write error
@@ -96,7 +113,7 @@ func (w *runWriter) finish() (*run, error) {
 }
 
 func writeRun(dir string, entries *idmap.Map[uint64]) (*run, error) {
-	w, err := newRunWriter(dir)
+	w, err := newRunWriter(dir, entries.Len())
 	if err != nil {
 		return nil, err
 	}
@@ -149,13 +166,15 @@ func (r *run) each(fn func(id chunk.ID) error) error {
 // mergeRuns merges runs, which are given oldest first. For a duplicate id, it keeps the newest value.
 func mergeRuns(dir string, runs []*run) (*run, error) {
 	readers := make([]*reader, len(runs))
+	records := 0
 	for i, r := range runs {
+		records += r.count
 		var err error
 		if readers[i], err = newReader(r); err != nil {
 			return nil, err
 		}
 	}
-	w, err := newRunWriter(dir)
+	w, err := newRunWriter(dir, records)
 	if err != nil {
 		return nil, err
 	}
