@@ -16,6 +16,9 @@ const (
 	jobDirect = 64 << 20 // limit on uncompressed bytes with direct reads
 )
 
+// jobChunks fills a job of very short chunks. Two such jobs merged stay below the 98,000 ids that a node accepts in a request.
+const jobChunks = 32 << 10
+
 // job is a set of chunks to fetch, mostly from one span.
 type job struct {
 	want   []Want
@@ -88,7 +91,7 @@ func (j *job) add(span int64, ref chunk.Ref, offsets ...int64) {
 	}
 }
 
-func (j *job) full() bool { return j.plain >= j.limit }
+func (j *job) full() bool { return j.plain >= j.limit || j.chunks.Len() >= jobChunks }
 
 func (j *job) merge(o *job) {
 	for _, w := range o.want {

@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"encoding/binary"
 	"testing"
 	"testing/synctest"
 
@@ -57,4 +58,15 @@ func TestFullJobsAreNotMerged(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A node refuses a request for more than about 98,000 chunks.
+func TestShortChunksFillAJob(t *testing.T) {
+	j := newJob(jobPlain)
+	for n := 0; !j.full(); n++ {
+		if n == 98_000/2 {
+			t.Fatal("two such jobs could be merged into a request that a node refuses")
+		}
+		j.add(0, chunk.Ref{ID: chunk.Hash(binary.AppendUvarint(nil, uint64(n))), Length: 24}, int64(n)*24)
+	}
 }
