@@ -22,6 +22,8 @@ type cost struct {
 	Wall      time.Duration `json:"wall"`      // until the job's result; nanoseconds, as all durations here
 	UntilIdle time.Duration `json:"untilIdle"` // until the background work had ended too
 	usage
+	ResultCPU time.Duration `json:"resultCPU"` // the part of CPU that was used until the result
+
 	Peak  int64 `json:"peak"`      // memory, in bytes
 	Files int   `json:"openFiles"` // after the job, including sockets
 
@@ -77,6 +79,11 @@ func (s *site) measureSince(ctx context.Context, before usage, job func() error)
 		return c, err
 	}
 	c.Wall = time.Since(began)
+	atResult, err := measure.CPU(s.pid())
+	if err != nil {
+		return c, err
+	}
+	c.ResultCPU = atResult - before.CPU
 	idleSince, err := s.awaitIdle(ctx)
 	if err != nil {
 		return c, err

@@ -34,8 +34,7 @@ func (s *site) restartWithoutCache(ctx context.Context) (cost, error) {
 // restartAfter stops the node, calls whileStopped, starts the node and downloads the subject's first bytes. The times
 // count from when the node is ready, and the other costs from its start.
 func (s *site) restartAfter(ctx context.Context, whileStopped func() error) (cost, error) {
-	v := s.subject
-	download, err := s.clients[measuredRegion].CreateDownloadURL(ctx, galleryName, v.image, v.name, v1.DownloadURLRequest{})
+	url, err := s.subjectURL(ctx)
 	if err != nil {
 		return cost{}, err
 	}
@@ -49,16 +48,24 @@ func (s *site) restartAfter(ctx context.Context, whileStopped func() error) (cos
 	if err := s.cluster.WaitReady(ctx, measuredRegion); err != nil {
 		return cost{}, err
 	}
-	return s.measureSince(ctx, usage{}, func() error {
-		for {
-			if err := s.readFirstFrame(ctx, download.URL); !errors.Is(err, errTryAgain) {
-				return err
-			}
-			if err := backoff.Sleep(ctx, pollInterval); err != nil {
-				return err
-			}
+	return s.measureSince(ctx, usage{}, func() error { return s.awaitFirstFrame(ctx, url) })
+}
+
+func (s *site) subjectURL(ctx context.Context) (string, error) {
+	v := s.subject
+	download, err := s.clients[measuredRegion].CreateDownloadURL(ctx, galleryName, v.image, v.name, v1.DownloadURLRequest{})
+	return download.URL, err
+}
+
+func (s *site) awaitFirstFrame(ctx context.Context, url string) error {
+	for {
+		if err := s.readFirstFrame(ctx, url); !errors.Is(err, errTryAgain) {
+			return err
 		}
-	})
+		if err := backoff.Sleep(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
 }
 
 var errTryAgain = errors.New("the node is not available yet")

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"loggia/testing/bench/measure"
 )
@@ -90,10 +91,11 @@ func judgeCollection(j judgment) {
 	judgeLinear(j)
 }
 
-// judge records the verdicts of a run. release has the same stages as current, or none.
+// judge records the verdicts of a run. release has some of the stages of current.
 func judge(verdicts *measure.Verdicts, o options, current, release []*stage) {
 	smaller := map[bool][]*stage{} // by stage.Disk
-	for i, st := range current {
+	for _, st := range current {
+		repeated := slices.IndexFunc(release, func(old *stage) bool { return old.GB == st.GB && old.Disk == st.Disk })
 		rows := st.rows(o.rows)
 		var succeeded float64
 		for _, r := range rows {
@@ -106,12 +108,15 @@ func judge(verdicts *measure.Verdicts, o options, current, release []*stage) {
 			if r.judge != nil {
 				r.judge(j)
 			}
-			if release != nil && !r.current {
-				judgeAgainstRelease(j, release[i])
+			if repeated >= 0 && !r.current {
+				judgeAgainstRelease(j, release[repeated])
 			}
 		}
 		verdicts.AtLeast(fmt.Sprint(st, ": rows that succeeded"), succeeded, float64(len(rows)), "")
 		smaller[st.Disk] = append(smaller[st.Disk], st)
+	}
+	if len(release) < len(current) {
+		verdicts.Skip(fmt.Sprintf("ratios to the release above %d GB", releaseGB), "it repeats only the smaller stages")
 	}
 	if len(o.sizes) == 1 || len(o.disks) == 1 {
 		verdicts.Skip("linear growth", "it needs two values of -sizes, or of -disks")

@@ -18,12 +18,15 @@ import (
 	"loggia/testing/harness/clusterlab"
 )
 
-// maxGB keeps a store's fillers within the 10,000 versions of an image.
-const maxGB = 100_000
+const (
+	maxGB     = 100_000 // keeps a store's fillers within the 10,000 versions of an image
+	releaseGB = 50      // the largest store or disk that the baseline repeats
+)
 
 type options struct {
 	loggia, work, profiles string
 	sizes, disks           []float64 // in GB, ascending
+	readableGB             float64   // a store has skeletons beyond this
 	rows                   []row
 	timeout                time.Duration
 }
@@ -41,9 +44,10 @@ func main() {
 	flag.StringVar(&o.work, "work", os.TempDir(), "directory for the nodes and their stores")
 	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU profiles of the node in each job, which add to its CPU time")
 	flag.DurationVar(&o.timeout, "timeout", time.Hour, "time limit of a row, except for filling the store")
-	baseline := flag.String("baseline", "", "the binary of the last release, which repeats the run; empty: speed is not judged")
+	baseline := flag.String("baseline", "", "the binary of the last release, which repeats the stages up to 50 GB; empty: speed is not judged")
 	sizes := flag.String("sizes", "50,500,5000", "the data of a store with many images, in GB; empty: none")
 	disks := flag.String("disks", "100,1000", "the data of a single disk, in GB; empty: none")
+	flag.Float64Var(&o.readableGB, "readable", 500, "the GB of a store that are published; the rest has an index and manifests, but no data")
 	rows := flag.String("rows", strings.Join(rowNames(allRows), ","), "the jobs; restart always runs")
 	out := flag.String("out", "bin/bench/large", "directory for the JSON results")
 	estimate := flag.Bool("estimate", false, "only print the disk space and time that the run needs, and check the space")
@@ -71,6 +75,9 @@ func (o *options) parse(sizes, disks, rows string) (err error) {
 	}
 	if len(o.sizes)+len(o.disks) == 0 {
 		return errors.New("-sizes and -disks are both empty; give one of them a value")
+	}
+	if !(o.readableGB >= 0) {
+		return fmt.Errorf("-readable %v: give a number of GB, at least 0", o.readableGB)
 	}
 	if o.timeout <= 0 {
 		return fmt.Errorf("-timeout %v: it must be positive", o.timeout)
@@ -107,21 +114,21 @@ func run(ctx context.Context, o options, baseline, out string) error {
 	if err != nil {
 		return err
 	}
-	r.Current, err = measureAll(ctx, o)
+	save := func() error { return measure.WriteJSON(filepath.Join(out, "large.json"), r) }
+	sites := o.stages()
+	r.Current = slices.Concat(sites...)
+	err = measureAll(ctx, o, "this build", sites, save)
 	recordSizing(r.Current)
-	err = errors.Join(err, printStages(os.Stdout, "this build", o, r.Current))
 
 	if baseline != "" && err == nil {
-		fmt.Fprintln(os.Stderr, "repeating the run with the release")
-		release := o
-		release.loggia = baseline
-		release.profiles = ""
-		release.rows = slices.DeleteFunc(slices.Clone(o.rows), func(r row) bool { return r.current })
-		r.Release, err = measureAll(ctx, release)
-		err = errors.Join(err, printStages(os.Stdout, "the release", release, r.Release))
+		fmt.Fprintln(os.Stderr, "repeating the small stages with the release")
+		release := o.forRelease(baseline)
+		sites = release.stages()
+		r.Release = slices.Concat(sites...)
+		err = measureAll(ctx, release, "the release", sites, save)
 	}
 
 	fmt.Println()
 	judge(&r.Verdicts, o, r.Current, r.Release)
-	return errors.Join(err, r.Print(os.Stdout), measure.WriteJSON(filepath.Join(out, "large.json"), r), r.Err())
+	return errors.Join(err, r.Print(os.Stdout), save(), r.Err())
 }

@@ -11,20 +11,19 @@ import (
 	"loggia/transfer/wire"
 )
 
-// A model's frames and chunks have 1/64 of their real length, so each span starts with 1 MiB of data and ends with a
-// hole. Shorter chunks would be cheaper, but a pull could not fetch them: it requests up to 32 MiB at once, and a node
-// accepts about 98,000 IDs in a request.
+// A model's frames and chunks have 1/512 of their real length, so each span starts with 128 KiB of data and ends with a
+// hole. Hashing a chunk then takes one block of SHA-256.
 const (
 	spanBytes   = 64 << 20
 	spanFrames  = 128
-	frameBytes  = 8 << 10
+	frameBytes  = 1 << 10
 	spanData    = spanFrames * frameBytes
 	frameChunks = 22 // 42 million for each TB, as in a Debian image
 	chunkBytes  = frameBytes / frameChunks
 	packFrames  = 52 // real frames that fill a pack when they compress to 30%
 
-	stampAt      = 100 // where a chunk has its only bytes that are not zero
-	changedEvery = 16  // a rebuild replaces one of this many frames
+	stampAt      = 20 // where a chunk has its only bytes that are not zero
+	changedEvery = 16 // a rebuild replaces one of this many frames
 )
 
 // model is a disk that has as many spans, packs, frames and chunks as a real one that is full of unique data. Its

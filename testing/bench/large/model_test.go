@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -124,5 +125,36 @@ func TestCompareFindsAnyWrongByte(t *testing.T) {
 			t.Errorf("wrong byte: %s; the comparison returns %v", name, err)
 		}
 		must(t, disk.Close())
+	}
+}
+
+func TestSkeletonHasTheShapeOfAModel(t *testing.T) {
+	g := servetest.New(t, servetest.Memory())
+	m := model{seed: 1, spans: 2}
+	writer := &skeleton{objects: t.TempDir(), keys: g.Repo.Keys, epoch: 1}
+	written, err := writer.write(t.Context(), m)
+	must(t, err)
+	must(t, fs.WalkDir(os.DirFS(writer.objects), ".", func(key string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		object, err := os.ReadFile(writer.path(key))
+		if err != nil {
+			return err
+		}
+		return g.Store.Put(t.Context(), key, object)
+	}))
+	g.Live = written.segments
+
+	packs, err := g.View().PacksOf(t.Context(), written.root.ID(), written.table.ID())
+	must(t, err)
+	for _, p := range packs {
+		info, err := g.Store.Stat(t.Context(), g.Repo.Keys.Pack(p.Kind, p.Epoch, p.ID))
+		if err != nil || info.Size != p.Size {
+			t.Errorf("pack %v has %d bytes: %v", p, info.Size, err)
+		}
+	}
+	if want := m.spans * spanFrames * frameChunks; len(packs) != 5+1 || written.root.Chunks != want {
+		t.Errorf("%d packs and %d chunks, want 5 data packs, one of nodes, and %d chunks", len(packs), written.root.Chunks, want)
 	}
 }

@@ -9,24 +9,30 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// What a stage needs with all rows, extrapolated from a store of 50 GB and a disk of 100 GB. Those took 9 and 7.5 GB
-// per TB, and the rest is a margin for temporary files.
+// What a stage needs with all rows. The space includes a margin for temporary files.
 const (
-	fixedGB      = 2
-	modelGBPerTB = 11
-	pullGBPerTB  = 1000 * spanData / float64(spanBytes)
+	fixedGB         = 1
+	modelGBPerTB    = 9
+	skeletonGBPerTB = 4.2
+	cacheGBPerTB    = 2 // for a new node's own copies of the skeletons' segments
+	pullGBPerTB     = 7 // the file, and the temporary files of loggia pull
 
-	fixedMinutes = 2
-	minutesPerTB = 25
+	fixedMinutes         = 1
+	modelMinutesPerTB    = 20
+	skeletonMinutesPerTB = 4
 )
 
-// needs estimates the disk space and the time of a stage. A store's time includes filling it from empty.
+// needs estimates the disk space and the CPU time of a stage. A store's time includes filling it from empty.
 func (st *stage) needs(rows []row) (gb, minutes float64) {
-	perTB := float64(modelGBPerTB)
+	modelTB, skeletonTB := (st.GB-st.Skeletons)/1000, st.Skeletons/1000
+	gb = fixedGB + modelGBPerTB*modelTB + skeletonGBPerTB*skeletonTB
 	if st.Disk && slices.Contains(rowNames(rows), rowPull) {
-		perTB += pullGBPerTB
+		gb += pullGBPerTB * modelTB
 	}
-	return fixedGB + perTB*st.GB/1000, fixedMinutes + minutesPerTB*st.GB/1000
+	if slices.Contains(rowNames(rows), rowNewNode) {
+		gb += cacheGBPerTB * skeletonTB
+	}
+	return gb, fixedMinutes + modelMinutesPerTB*modelTB + skeletonMinutesPerTB*skeletonTB
 }
 
 // checkNeeds prints what each stage needs, and returns an error if one does not fit. A site is removed before the next
@@ -38,7 +44,7 @@ func checkNeeds(out io.Writer, o options) error {
 	}
 	free := float64(space.Free) / 1e9
 	var tooLarge error
-	table := measure.Table{Head: []string{"estimate for each binary", "GB of disk", "minutes on 2 cores"}}
+	table := measure.Table{Head: []string{"estimate", "GB of disk", "CPU-minutes"}}
 	for _, st := range slices.Concat(o.stages()...) {
 		gb, minutes := st.needs(o.rows)
 		table.Row(st, fmt.Sprintf("%.0f", gb), fmt.Sprintf("%.0f", minutes))

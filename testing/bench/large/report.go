@@ -10,35 +10,31 @@ import (
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f", d.Seconds()) }
 
-// printStages prints the costs of each stage, and then the figures for sizing a node.
-func printStages(out io.Writer, binary string, o options, stages []*stage) error {
-	for _, st := range stages {
-		if len(st.Costs) == 0 {
+func printStage(out io.Writer, binary string, o options, st *stage) error {
+	fmt.Fprintf(out, "\n%s, %v\n", binary, st)
+	if st.Skeletons > 0 {
+		fmt.Fprintf(out, "%g GB of it are skeletons: an index, manifests and empty files for packs\n", st.Skeletons)
+	}
+	table := measure.Table{Head: []string{"row", "s", "CPU-s", "until the result", "MiB", "reads", "MB read", "open files", "client's MiB"}}
+	for _, r := range st.rows(o.rows) {
+		c, ok := st.result(r.name)
+		if !ok {
+			table.Row(r.name, "-", "-", "-", "-", "-", "-", "-", "-")
 			continue
 		}
-		fmt.Fprintf(out, "\n%s, %v\n", binary, st)
-		table := measure.Table{Head: []string{"row", "s", "CPU-s", "MiB", "reads", "MB read", "open files", "client's MiB"}}
-		for _, r := range st.rows(o.rows) {
-			c, ok := st.result(r.name)
-			if !ok {
-				table.Row(r.name, "-", "-", "-", "-", "-", "-", "-")
-				continue
-			}
-			client := ""
-			if c.ClientPeak > 0 {
-				client = measure.MiB(c.ClientPeak)
-			}
-			table.Row(r.name, seconds(c.Wall), seconds(c.CPU), measure.MiB(c.Peak), c.Reads, measure.MB(c.ReadBytes), c.Files, client)
+		client := ""
+		if c.ClientPeak > 0 {
+			client = measure.MiB(c.ClientPeak)
 		}
-		if err := table.Print(out); err != nil {
-			return err
-		}
+		table.Row(r.name, seconds(c.Wall), seconds(c.CPU), seconds(c.ResultCPU), measure.MiB(c.Peak), c.Reads,
+			measure.MB(c.ReadBytes), c.Files, client)
 	}
-	fmt.Fprintf(out, "\n%s, sizing\n", binary)
-	return printSizing(out, stages)
+	return table.Print(out)
 }
 
-func printSizing(out io.Writer, stages []*stage) error {
+// printSizing prints the figures for sizing a node.
+func printSizing(out io.Writer, binary string, stages []*stage) error {
+	fmt.Fprintf(out, "\n%s, sizing\n", binary)
 	table := measure.Table{Head: []string{"stage", "holds GB", "data packs", "store MB", "local disk MB", "peak MiB", "GC s",
 		"new node: first byte s", "idle s"}}
 	for _, st := range stages {

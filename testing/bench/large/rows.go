@@ -24,11 +24,12 @@ type row struct {
 	judge    func(judgment)
 	store    bool // runs at each size of -sizes
 	disk     bool // runs for each disk of -disks
+	readable bool // is left out in a store with skeletons
 	required bool // runs whatever -rows says
 	current  bool // runs only with this build
 }
 
-// The rows that can take a release too long come last, because a timeout ends its run.
+// The long rows come last, because a timeout ends the run of a site.
 var allRows = []row{
 	{name: rowRestart, run: (*site).restart, judge: judgeRestart, store: true, disk: true, required: true},
 	{name: "uploads", run: (*site).holdUploads, judge: judgeUploads, store: true},
@@ -37,12 +38,13 @@ var allRows = []row{
 	{name: "real", run: (*site).replicateRealData, judge: judgeReads, store: true},
 	{name: "nbd", run: (*site).readOverNBD, judge: judgeNBD, disk: true},
 	{name: rowNewNode, run: (*site).restartWithoutCache, store: true, disk: true},
-	{name: "repair", run: (*site).repair, judge: judgeLinear, store: true},
-	{name: "scrub", run: (*site).scrub, judge: judgeLinear, store: true, disk: true},
 	{name: rowCollect, run: (*site).collect, judge: judgeCollection, store: true, disk: true},
-	// This has no ratio, because a slower collection includes more publishes. With 0.9.0 it may never end.
-	{name: "busy-gc", run: (*site).collectBesidePublishes, store: true, current: true},
 	{name: rowPull, run: (*site).pullSubject, store: true, disk: true},
+	{name: "scrub", run: (*site).scrub, judge: judgeLinear, store: true, disk: true, readable: true},
+	{name: "repair", run: (*site).repair, judge: judgeLinear, store: true, readable: true},
+	// This has no ratio, because a slower collection includes more publishes. With 0.9.0 it may never end. It would
+	// work with skeletons, but repeat the longest row of the run.
+	{name: "busy-gc", run: (*site).collectBesidePublishes, store: true, readable: true, current: true},
 }
 
 func rowNames(rows []row) (names []string) {

@@ -5,15 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
 // stage is a store of one size, or a store with one large disk, and what was measured there.
 type stage struct {
-	GB       float64         `json:"gb"` // as requested; 0 is the almost empty store
-	Disk     bool            `json:"oneDisk"`
-	Costs    map[string]cost `json:"costs"` // by row; a row that was not reached is absent
-	Contents contents        `json:"contents"`
+	GB        float64         `json:"gb"` // as requested; 0 is the almost empty store
+	Disk      bool            `json:"oneDisk"`
+	Skeletons float64         `json:"skeletonGB,omitempty"` // the part of GB that has no data
+	Costs     map[string]cost `json:"costs"`                // by row; a row that was not reached is absent
+	Contents  contents        `json:"contents"`
 }
 
 func (st *stage) String() string {
@@ -34,7 +36,8 @@ func (st *stage) rows(selected []row) []row {
 	}
 	rows := []row{{name: rowFill, run: func(s *site, ctx context.Context) (cost, error) { return fill(s, ctx, st.GB) }}}
 	for _, r := range selected {
-		if st.Disk && r.disk || !st.Disk && r.store {
+		applies := st.Disk && r.disk || !st.Disk && r.store
+		if applies && (st.Skeletons == 0 || !r.readable) {
 			rows = append(rows, r)
 		}
 	}
@@ -47,7 +50,7 @@ func (o options) stages() (sites [][]*stage) {
 	if len(o.sizes) > 0 {
 		growing := []*stage{{Costs: map[string]cost{}}}
 		for _, gb := range o.sizes {
-			growing = append(growing, &stage{GB: gb, Costs: map[string]cost{}})
+			growing = append(growing, &stage{GB: gb, Skeletons: max(0, gb-o.readableGB), Costs: map[string]cost{}})
 		}
 		sites = append(sites, growing)
 	}
@@ -57,28 +60,40 @@ func (o options) stages() (sites [][]*stage) {
 	return sites
 }
 
-// measureAll measures one binary. A job that fails is a result and not an error.
-func measureAll(ctx context.Context, o options) (all []*stage, err error) {
-	for _, stages := range o.stages() {
-		all = append(all, stages...)
-		if err != nil {
-			continue
+// forRelease returns the options of the baseline, which leave out what an earlier release needs hours for, or cannot do.
+func (o options) forRelease(binary string) options {
+	tooLarge := func(gb float64) bool { return gb > min(releaseGB, o.readableGB) }
+	o.loggia = binary
+	o.profiles = ""
+	o.sizes = slices.DeleteFunc(slices.Clone(o.sizes), tooLarge)
+	o.disks = slices.DeleteFunc(slices.Clone(o.disks), tooLarge)
+	o.rows = slices.DeleteFunc(slices.Clone(o.rows), func(r row) bool { return r.current })
+	return o
+}
+
+// measureAll measures one binary, and fills in the stages. A job that fails is a result and not an error. It calls
+// save after each row, and prints each stage when it ends.
+func measureAll(ctx context.Context, o options, binary string, sites [][]*stage, save func() error) (err error) {
+	for _, stages := range sites {
+		if ctx.Err() != nil {
+			break
 		}
-		err = withSite(ctx, o, func(s *site) error {
+		err = errors.Join(err, withSite(ctx, o, func(s *site) error {
 			for _, st := range stages {
-				if usable, err := s.measureStage(ctx, st); err != nil || !usable {
+				usable, err := s.measureStage(ctx, st, save)
+				if err := errors.Join(err, save(), printStage(os.Stdout, binary, o, st)); err != nil || !usable {
 					return err
 				}
 			}
 			return nil
-		})
+		}))
 	}
-	return all, err
+	return errors.Join(err, printSizing(os.Stdout, binary, slices.Concat(sites...)))
 }
 
 // measureStage runs the rows of a stage. The site is no longer usable if the store could not be filled, or if a job
 // timed out and may still be running.
-func (s *site) measureStage(ctx context.Context, st *stage) (usable bool, err error) {
+func (s *site) measureStage(ctx context.Context, st *stage, save func() error) (usable bool, err error) {
 	usable = true
 	for _, r := range st.rows(s.rows) {
 		c, timedOut := s.measureRow(ctx, st, r)
@@ -86,6 +101,9 @@ func (s *site) measureStage(ctx context.Context, st *stage) (usable bool, err er
 			break
 		}
 		st.Costs[r.name] = c
+		if err := save(); err != nil {
+			return false, err
+		}
 		if timedOut || r.name == rowFill && c.Failure != "" {
 			usable = false
 			break

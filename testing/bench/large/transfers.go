@@ -15,14 +15,15 @@ import (
 
 const (
 	fillerGB    = 10 // of each image that fills a store
+	skeletonGB  = 30 // of each skeleton, whose index is one segment as large as merges make them
 	probeGB     = 1  // of each image that a job moves
 	probes      = 3  // the images of one job, so that it takes many ticks of CPU time
 	realBytes   = 128 << 20
 	openUploads = 6
 )
 
-// fill publishes models until the store stands for the given data. The first one becomes the subject, so the subject
-// is in the oldest segments of a large store.
+// fill adds models until the store stands for the given data, and returns once the node has loaded their index. The
+// first one becomes the subject, so the subject is in the oldest segments of a large store.
 func (s *site) fill(ctx context.Context, gb float64) (cost, error) {
 	return s.measure(ctx, func() (err error) {
 		if s.subject.spans == 0 {
@@ -30,17 +31,32 @@ func (s *site) fill(ctx context.Context, gb float64) (cost, error) {
 				return err
 			}
 		}
-		g, ctx := errgroup.WithContext(ctx)
-		g.SetLimit(min(runtime.NumCPU(), 4))
-		for left := spansOf(gb) - s.spans.Load(); left > 0 && ctx.Err() == nil; left -= spansOf(fillerGB) {
-			v, err := s.newVersion(ctx, "filler", min(left, spansOf(fillerGB)))
-			if err != nil {
-				return errors.Join(g.Wait(), err)
-			}
-			g.Go(func() error { return s.publish(ctx, measuredRegion, v) })
+		publish := func(ctx context.Context, v version) error { return s.publish(ctx, measuredRegion, v) }
+		if err := s.addFillers(ctx, min(gb, s.readableGB), fillerGB, publish); err != nil || gb <= s.readableGB {
+			return err
 		}
-		return g.Wait()
+		if err := s.addFillers(ctx, gb, skeletonGB, s.publishSkeleton); err != nil {
+			return err
+		}
+		url, err := s.subjectURL(ctx)
+		if err != nil {
+			return err
+		}
+		return s.awaitFirstFrame(ctx, url)
 	})
+}
+
+func (s *site) addFillers(ctx context.Context, totalGB, eachGB float64, add func(context.Context, version) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(min(runtime.NumCPU(), 4))
+	for left := spansOf(totalGB) - s.spans.Load(); left > 0 && ctx.Err() == nil; left -= spansOf(eachGB) {
+		v, err := s.newVersion(ctx, "filler", min(left, spansOf(eachGB)))
+		if err != nil {
+			return errors.Join(g.Wait(), err)
+		}
+		g.Go(func() error { return add(ctx, v) })
+	}
+	return g.Wait()
 }
 
 // publishDisk publishes the subject of a run with one large disk.
