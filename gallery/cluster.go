@@ -41,9 +41,15 @@ type Cluster struct {
 	// Dismissed lists the stores for which an operator has chosen to discard the changes that the last recovery lost.
 	// Their catalog entries from before the recovery are no longer reported as changes.
 	Dismissed []StoreID `cbor:"22,keyasint,omitempty" since:"16"`
+	// FormerSecrets has a keyed hash of each cluster secret that was replaced, oldest first and up to MaxLineage. With
+	// them, the cluster proves to the holders of those secrets that it has succeeded them.
+	FormerSecrets []digest.Digest `cbor:"23,keyasint,omitempty" since:"18"`
 	// Marks lists the start of each Raft term that had a command, oldest first and up to MaxHistoryMarks.
 	Marks []HistoryMark `cbor:"30,keyasint,omitempty" json:"-" since:"17"`
 }
+
+// SecretsReplaced reports whether the cluster has had another secret, so that hostile copies of it may exist.
+func (c *Cluster) SecretsReplaced() bool { return len(c.FormerSecrets) > 0 }
 
 // Ancestor is an earlier generation of a cluster. The recovered state has that generation's Raft entries up to Index, and
 // lacks any later ones.
@@ -159,6 +165,17 @@ type KeySet struct {
 type SealedKey struct {
 	Key  []byte `cbor:"1,keyasint" json:"key"`
 	Cert []byte `cbor:"2,keyasint,omitempty" json:"cert,omitempty"` // PEM; only for a CA
+	// Exposed marks a CA from before the cluster's secrets were replaced. No node trusts it. While it is active, it signs
+	// the certificates that clients see, so that they can connect and learn the next CA.
+	Exposed bool `cbor:"3,keyasint,omitempty" json:"exposed,omitempty" since:"18"`
+}
+
+// ForNodes returns the CA that issues the certificates with which nodes authenticate each other.
+func (s KeySet) ForNodes() *SealedKey {
+	if s.Active != nil && s.Active.Exposed {
+		return s.Next
+	}
+	return s.Active
 }
 
 // All returns the accepted keys, the active one first.
@@ -184,6 +201,7 @@ func (c *Cluster) CurrentKeys() ClusterKeys {
 func (k *ClusterKeys) Validate() error {
 	var f faults
 	f.unless(k.CA.Active != nil, "ca", "must have an active key")
+	f.unless(k.CA.Active == nil || k.CA.ForNodes() != nil, "ca", "must have a key that is not exposed")
 	f.unless(k.Gossip.Active != nil || k.Gossip == KeySet{}, "gossip", "must have an active key")
 	for _, key := range append(k.CA.All(), k.Gossip.All()...) {
 		f.unless(len(key.Key) > 0 && len(key.Key) <= MaxSealedKey, "key", "must be 1 to %d bytes", MaxSealedKey)

@@ -231,13 +231,24 @@ func withPendingBootstrap(o config.Options) config.Options {
 // RestoreHeld is like Restore, but the restored cluster serves no downloads until an operator resumes them. It raises
 // the cluster version to one that supports this hold, and returns gallery.ErrInvalid if cluster.hold_version forbids that.
 func RestoreHeld(o config.Options, version string, from io.Reader, log *slog.Logger) (recovery.Restored, error) {
-	if limit := o.Cluster.HoldVersion; limit != 0 && limit < feature.DownloadHold {
-		return recovery.Restored{}, &gallery.Error{
-			Kind:  gallery.ErrInvalid,
-			Field: "cluster.hold_version",
-			Message: fmt.Sprintf("%d: holding downloads needs cluster version %d; remove the setting, or keep hosts out with a firewall",
-				limit, feature.DownloadHold),
-		}
+	return RestoreWith(o, version, from, log, recovery.RestoreOptions{HoldDownloads: true})
+}
+
+// RestoreWith is Restore with options. It raises the cluster version to one that supports them, and returns
+// gallery.ErrInvalid if cluster.hold_version forbids that.
+func RestoreWith(o config.Options, version string, from io.Reader, log *slog.Logger,
+	with recovery.RestoreOptions) (recovery.Restored, error) {
+	refuse := func(format string, needed int) (recovery.Restored, error) {
+		message := fmt.Sprintf(format, o.Cluster.HoldVersion, needed)
+		return recovery.Restored{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "cluster.hold_version", Message: message}
 	}
-	return recovery.RestoreHeld(local(o, version, log), from)
+	switch limit := o.Cluster.HoldVersion; {
+	case limit == 0:
+	case with.NewSecrets && limit < feature.NewSecrets:
+		return refuse("%d: new secrets need cluster version %d; remove the setting", feature.NewSecrets)
+	case with.HoldDownloads && limit < feature.DownloadHold:
+		return refuse("%d: holding downloads needs cluster version %d; remove the setting, or keep hosts out with a firewall",
+			feature.DownloadHold)
+	}
+	return recovery.RestoreWith(local(o, version, log), from, with)
 }

@@ -122,7 +122,7 @@ func (n *Node) certificateFor(hello *tls.ClientHelloInfo) *tls.Certificate {
 	if cert := n.reloaded.apiCert.Load(); cert != nil && cert.Serves(hello.ServerName, n.credentials.Current().Cert.Leaf) {
 		return &cert.Certificate
 	}
-	return nil
+	return n.credentials.ClientCertificate()
 }
 
 // hasHost reports whether one of the node's certificates names host.

@@ -41,7 +41,7 @@ func (c clusterControl) JoinToken(id gallery.TokenID, secret [32]byte) (string, 
 	if cluster == nil {
 		return "", &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
 	}
-	ca, err := pki.HashPEM(cluster.CACert)
+	ca, err := pki.HashPEM(cluster.CurrentKeys().CA.ForNodes().Cert)
 	if err != nil {
 		return "", err
 	}

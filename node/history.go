@@ -4,6 +4,7 @@ import (
 	"context"
 
 	v1 "loggia/api/v1"
+	"loggia/internal/printable"
 	"loggia/node/health"
 	"loggia/node/history"
 	"loggia/node/raftclient"
@@ -60,6 +61,15 @@ func (h heldState) Problems() (out []v1.Problem) {
 			kind = health.RestoredCopy
 		}
 		out = append(out, kind.New(v1.Problem{Subject: "cluster", Detail: split.Detail, Advice: split.Advice}))
+	}
+	for name, at := range h.n.history.Contested() {
+		path := h.n.config.Region + "/" + name
+		out = append(out, health.StoreContested.New(v1.Problem{
+			Subject: path,
+			Store:   path,
+			Detail:  "a copy of the cluster without its current secrets claimed the store; it was taken back at " + printable.Time(at),
+			Advice:  "replace the store's credentials, restart its nodes, and run `loggia verify --region " + h.n.config.Region + "`",
+		}))
 	}
 	if err := h.n.history.Outdated(); err != nil {
 		out = append(out, h.n.problem(health.OutdatedState, err.Error(), "Point clients at another node meanwhile."))

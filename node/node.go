@@ -171,6 +171,9 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.dir.CheckUser(os.Geteuid()); err != nil {
 		return err
 	}
+	if err := n.dir.FinishReplacement(); err != nil {
+		return err
+	}
 	if err := n.dir.Make(); err != nil {
 		return err
 	}

@@ -23,6 +23,8 @@ type CA struct {
 	Fingerprint string    `json:"fingerprint"` // SHA-256, in hex
 	Expires     time.Time `json:"expires"`
 	PEM         string    `json:"pem"`
+	// Exposed means that the CA is from before the cluster's secrets were replaced. Only clients still trust it.
+	Exposed bool `json:"exposed,omitempty"`
 }
 
 // NodeKeys says whether a node has installed the cluster's current keys.

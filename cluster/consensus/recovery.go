@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -196,7 +197,23 @@ func (r *Recovery) Lost() (entries uint64, commands map[uint64][]byte) {
 	return max(r.lostThrough, r.end.Index) - r.end.Index, r.lostCommands
 }
 
-func (r *Recovery) keepDamagedLog() error {
+// ContinueIn returns a Recovery that commits this one's state and position to another directory, which must have no log.
+// This one's files do not change, and only Close may be called on it afterwards.
+func (r *Recovery) ContinueIn(dir string) (*Recovery, error) {
+	o := r.o
+	o.Dir = dir
+	moved, err := RecoverFromState(o)
+	if err != nil {
+		return nil, err
+	}
+	moved.next = r.next
+	if err := r.keepDamagedLog(dir); err != nil {
+		return nil, errors.Join(fmt.Errorf("keep a copy of the damaged log: %w", err), moved.Close())
+	}
+	return moved, nil
+}
+
+func (r *Recovery) keepDamagedLog(dir string) error {
 	if entries, _ := r.Lost(); entries == 0 {
 		return nil
 	}
@@ -205,7 +222,8 @@ func (r *Recovery) keepDamagedLog() error {
 		return err
 	}
 	defer log.Close()
-	return atomicfile.WriteFuncStrict(fmt.Sprintf("%s.before-%d", log.Name(), r.next.Index), func(w io.Writer) error {
+	name := fmt.Sprintf("%s.before-%d", filepath.Base(log.Name()), r.next.Index)
+	return atomicfile.WriteFuncStrict(filepath.Join(dir, name), func(w io.Writer) error {
 		_, err := io.Copy(w, log)
 		return err
 	})
@@ -235,7 +253,7 @@ func (r *Recovery) Apply(data []byte) (any, error) {
 // Commit starts a new log from the machine's current state, with this node at address as the only voter. Only Close may
 // be called afterwards. It is atomic: after a failure, the node has either its old log or the new one.
 func (r *Recovery) Commit(address string) error {
-	if err := r.keepDamagedLog(); err != nil {
+	if err := r.keepDamagedLog(r.o.Dir); err != nil {
 		return fmt.Errorf("keep a copy of the damaged log: %w", err)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/internal/feature"
 )
 
@@ -15,6 +16,7 @@ const (
 	KindClusterSetGeneration Kind = 12
 	KindClusterSetCollection Kind = 13
 	KindClusterSetKeys       Kind = 240
+	KindSecretsReplace       Kind = 241
 	KindExpiryHold           Kind = 420
 	KindExpiryResume         Kind = 421
 	KindDownloadHold         Kind = 620
@@ -27,6 +29,7 @@ var clusterDefs = []Def{
 	declare[ClusterSetGeneration, noValue]("cluster.setGeneration", feature.Initial, byLeader),
 	declare[ClusterSetCollection, noValue]("cluster.setCollection", feature.GarbageCollection, byUser),
 	declare[ClusterSetKeys, noValue]("cluster.setKeys", feature.KeyRotation, byUser),
+	declare[SecretsReplace, noValue]("cluster.replaceSecrets", feature.NewSecrets, byUser),
 	declare[ExpiryHold, noValue]("expiry.hold", feature.ExpiryHold, byUser),
 	declare[ExpiryResume, noValue]("expiry.resume", feature.ExpiryHold, byUser),
 	declare[DownloadHold, noValue]("cluster.holdDownloads", feature.DownloadHold, byUser),
@@ -89,6 +92,20 @@ func (c *ClusterSetKeys) Check() error { return c.Keys.Validate() }
 
 // Action names the command's target and verb.
 func (*ClusterSetKeys) Action(Resolver) Action { return clusterTarget("keys", "all").action("rotate") }
+
+// SecretsReplace installs keys that are sealed with a new cluster secret, and removes what the old secret or a node's disk
+// grants: operator tokens, join tokens, signing keys, download URLs and running deployments. Locks do not apply. Only a
+// recovery that leaves a single node uses it.
+type SecretsReplace struct {
+	Keys   gallery.ClusterKeys `cbor:"1,keyasint"`
+	Former digest.Digest       `cbor:"2,keyasint"` // apply adds it to gallery.Cluster.FormerSecrets
+}
+
+func (*SecretsReplace) Kind() Kind { return KindSecretsReplace }
+
+func (c *SecretsReplace) Check() error { return c.Keys.Validate() }
+
+func (*SecretsReplace) Action(Resolver) Action { return clusterTarget("keys", "all").action("replace") }
 
 // DownloadHold sets or clears gallery.Cluster.DownloadsHeld, which blocks all downloads after a recovery until an
 // operator has repeated the lost revocations.

@@ -165,6 +165,16 @@ func (v *View) TombstonesOfStore(id gallery.StoreID) []*gallery.Tombstone {
 // Request returns the stored result of a request id, or nil.
 func (v *View) Request(id string) *Request { return find(v, requests, key(id)) }
 
+// RequestsOfKind returns the stored results of one kind of command. It scans all results.
+func RequestsOfKind(v *View, kind uint16) (found []*Request) {
+	for q := range seek(v, requests, nil, nil) {
+		if q.Kind == kind {
+			found = append(found, q)
+		}
+	}
+	return found
+}
+
 // RequestsBefore returns at most limit stored results of requests that were applied before t, oldest first.
 func (v *View) RequestsBefore(t time.Time, limit int) []*Request {
 	var out []*Request

@@ -18,3 +18,12 @@ var (
 		Runbook:  "operations/recovery.md#two-clusters-are-running",
 	})
 )
+
+// StoreContested is raised only by a cluster whose secrets were replaced.
+var StoreContested = register(Kind{
+	Code:     "store-contested",
+	Check:    "history",
+	Severity: failed,
+	Meaning:  "A copy of the cluster without its current secrets writes to a store",
+	Runbook:  "operations/stolen.md#the-thief-still-reaches-a-store",
+})

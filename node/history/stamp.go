@@ -41,7 +41,7 @@ func stampOf(node gallery.NodeID, v *state.View, limit int) stamp {
 	return s
 }
 
-// signer authenticates values with the cluster secret, which no store contains and no rotation changes.
+// signer authenticates values with the cluster secret, which no store contains.
 type signer []byte
 
 const purposeHead = "head"

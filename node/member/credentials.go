@@ -43,6 +43,8 @@ type nodeKeys struct {
 	credentials       port.Credentials // Cert.Leaf is nil if the files are unusable
 	// previous is issued by the previous CA, for nodes whose join token pins that CA.
 	previous *tls.Certificate
+	// forClients is issued by the active CA if that is exposed, because clients may know no other yet.
+	forClients *tls.Certificate
 }
 
 // OpenCredentials reads the key files. It tolerates a missing or damaged certificate or keyring, which Update replaces.
@@ -76,7 +78,12 @@ func (k *nodeKeys) parse(cluster gallery.ClusterID) error {
 		return fmt.Errorf("no CA in %s has signed the certificate in %s", caFile, keyFile)
 	}
 	pair.Certificate = append(pair.Certificate, roots[0].Raw) // a joining node knows only the CA's hash
-	k.credentials = port.Credentials{Cert: pair, CA: roots[0], OtherCAs: roots[1:], Cluster: string(cluster)}
+	k.credentials = port.Credentials{Cert: pair, CA: roots[0], Cluster: string(cluster)}
+	for _, other := range roots[1:] {
+		if k.keyring.admitsNodes(other, roots[0]) {
+			k.credentials.OtherCAs = append(k.credentials.OtherCAs, other)
+		}
+	}
 	return nil
 }
 
@@ -102,6 +109,9 @@ func (c *Credentials) JoinCertificate(hello *tls.ClientHelloInfo) *tls.Certifica
 	return &keys.credentials.Cert
 }
 
+// ClientCertificate returns the certificate for clients while the active CA is exposed, and otherwise nil.
+func (c *Credentials) ClientCertificate() *tls.Certificate { return c.current.Load().forClients }
+
 // Update adopts the cluster's keys if they are newer, and reissues the certificate if necessary. It needs no
 // other node. cluster may be nil. After an error the node continues with the keys that it had.
 func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
@@ -113,7 +123,8 @@ func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
 	}
 	if cluster != nil && keys.adopts(cluster) {
 		keys.keyring = keyringOf(cluster)
-		keys.previous = nil
+		keys.previous, keys.forClients = nil, nil
+		_ = keys.parse(c.id.Cluster) // the keyring decides which CAs are trusted; unusable files are replaced below
 		if err := c.dir.saveJSON(keyringFile, keys.keyring); err != nil {
 			return err
 		}
@@ -124,10 +135,16 @@ func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
 		}
 		c.log.Info("node certificate reissued", "reason", reason, "expires", keys.credentials.Cert.Leaf.NotAfter)
 	}
-	if ca := keys.keyring.CA.Previous; ca != nil && keys.previous == nil {
+	if ca := keys.keyring.CA.Previous; ca != nil && !ca.Exposed && keys.previous == nil {
 		var err error
 		if keys.previous, err = c.issueChain(ca, hosts); err != nil {
 			return fmt.Errorf("issue a certificate from the previous CA: %w", err)
+		}
+	}
+	if ca := keys.keyring.CA.Active; ca != nil && ca.Exposed && keys.forClients == nil {
+		var err error
+		if keys.forClients, err = c.issueChain(ca, hosts); err != nil {
+			return fmt.Errorf("issue a certificate for clients: %w", err)
 		}
 	}
 	c.current.Store(&keys)
@@ -139,7 +156,7 @@ func (k *nodeKeys) adopts(cluster *gallery.Cluster) bool {
 	state := keyringOf(cluster)
 	if ca := k.credentials.CA; k.keyring.CA.Active == nil && ca != nil {
 		// The keyring is lost. A state that is being replayed must not replace the certificate by one of a retired CA.
-		inUse := gallery.KeySet{Active: state.CA.Active, Previous: state.CA.Previous}
+		inUse := gallery.KeySet{Active: state.CA.ForNodes(), Previous: state.CA.Previous}
 		return slices.ContainsFunc(inUse.All(), func(key *gallery.SealedKey) bool {
 			cert, err := pki.ParseCert(key.Cert)
 			return err == nil && bytes.Equal(cert.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo)
@@ -200,7 +217,7 @@ func (c *Credentials) reissue(keys *nodeKeys, hosts []string) error {
 		return err
 	}
 	keys.bundle = keys.keyring.bundle()
-	keys.previous = nil
+	keys.previous, keys.forClients = nil, nil
 	if err := keys.parse(c.id.Cluster); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package member
 import (
 	"bytes"
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -40,21 +41,38 @@ func (k Keyring) corrects(other Keyring) bool {
 	return (same(k.CA, other.CA) && same(k.Gossip, other.Gossip)) != (k.Generation == other.Generation && k.Serial == other.Serial)
 }
 
-// authority unseals the active CA.
+// authority unseals the CA that issues the certificates of nodes.
 func (k Keyring) authority(secret []byte) (*pki.CA, error) {
-	if k.CA.Active == nil {
+	ca := k.CA.ForNodes()
+	if ca == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "this node has not received the cluster's CA yet"}
 	}
-	return pki.Unseal(k.CA.Active.Cert, k.CA.Active.Key, secret)
+	return pki.Unseal(ca.Cert, ca.Key, secret)
 }
 
-// bundle returns the trusted CAs in PEM, the active one first.
+// bundle returns the CAs that clients should trust in PEM, the one that issues the certificates of nodes first.
 func (k Keyring) bundle() []byte {
 	var bundle []byte
 	for _, ca := range k.CA.All() {
-		bundle = append(bundle, ca.Cert...)
+		if ca == k.CA.ForNodes() {
+			bundle = slices.Concat(ca.Cert, bundle)
+		} else {
+			bundle = append(bundle, ca.Cert...)
+		}
 	}
 	return bundle
+}
+
+// admitsNodes reports whether a node whose certificate is from the CA own also trusts another CA of its bundle. If the
+// keyring is lost, it trusts only a later CA, because an earlier one may be exposed.
+func (k Keyring) admitsNodes(other, own *x509.Certificate) bool {
+	if k.CA.Active == nil {
+		return other.NotAfter.After(own.NotAfter)
+	}
+	return slices.ContainsFunc(k.CA.All(), func(key *gallery.SealedKey) bool {
+		cert, err := pki.ParseCert(key.Cert)
+		return err == nil && cert.Equal(other) && !key.Exposed
+	})
 }
 
 // gossipKeys unseals the gossip keys, the active one first. It leaves out those that were sealed with a damaged secret.

@@ -66,6 +66,7 @@ func (r *Rotation) Status(ctx context.Context) (v1.ClusterKeys, error) {
 			Fingerprint: fmt.Sprintf("%x", sha256.Sum256(cert.Raw)),
 			Expires:     cert.NotAfter,
 			PEM:         string(ca.Cert),
+			Exposed:     ca.Exposed,
 		})
 	}
 	return status, nil
@@ -163,6 +164,9 @@ func advance(set gallery.KeySet, step string, prepare func(gallery.KeySet) (gall
 	case v1.RotateAbort:
 		if set.Previous != nil {
 			return conflict("the new key is already in use; finish the rotation with retire")
+		}
+		if set.Active != nil && set.Active.Exposed {
+			return conflict("the old CA is from before the secrets were replaced; finish the rotation with activate and retire")
 		}
 		set.Next = nil
 	default:

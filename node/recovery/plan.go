@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"loggia/cluster/consensus"
+	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -19,10 +20,28 @@ type Plan struct {
 	Generation uint64    `json:"generation"` // of the cluster after the recovery
 	Members    []Member  `json:"members"`
 
-	HoldDownloads bool `json:"holdDownloads,omitempty"`
+	HoldDownloads bool           `json:"holdDownloads,omitempty"`
+	NewSecrets    *SecretsReport `json:"newSecrets,omitempty"` // nil if the cluster keeps its secrets
 
 	LostEntries uint64      `json:"lostEntries,omitempty"` // after Index; the first of them is damaged or missing
 	LostWrites  []LostWrite `json:"lostWrites,omitempty"`  // the requests among them that can still be read
+}
+
+// commands returns those that hold downloads and change the members. self is the recovered node.
+func (p Plan) commands(self gallery.Node) (steps []command.Command) {
+	if p.HoldDownloads {
+		steps = append(steps, &command.DownloadHold{Held: true})
+	}
+	if self.Seat == gallery.SeatStandby {
+		self.Seat = gallery.SeatVoter
+		steps = append(steps, &command.NodeUpdate{Node: self})
+	}
+	for _, m := range p.Members {
+		if m.Fate == Removed {
+			steps = append(steps, &command.NodeRemove{ID: m.ID})
+		}
+	}
+	return steps
 }
 
 // LostWrite is a request that follows a damaged entry. The log does not say whether it succeeded.

@@ -44,6 +44,11 @@ type Survivor struct {
 // Open reads the node in dir. The process must run as the directory's owner, so that the node can read what the
 // recovery writes. It returns member.ErrNone or consensus.ErrState if there is no node or no usable log.
 func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
+	if owned(string(dir)) == nil {
+		if err := dir.FinishReplacement(); err != nil {
+			return nil, err
+		}
+	}
 	id, err := dir.Load()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
@@ -88,13 +93,19 @@ func (s *Survivor) Close() error { return s.log.Close() }
 // Plan returns what Recover would do. lost names the permanently lost nodes by id or by region. Errors are
 // gallery.ErrInvalid and gallery.ErrNotAllowed.
 func (s *Survivor) Plan(lost []string) (p Plan, err error) {
-	lostEntries, commands := s.log.Lost()
+	lostEntries, _ := s.log.Lost()
 	if v := s.m.View(); lostEntries > 0 && v.Node(s.id.Node) != nil {
 		if lost, err = withoutLateVoters(v, s.servers(), lost); err != nil {
 			return p, err
 		}
 	}
 	p, err = plan(s.m.View(), s.id.Node, s.servers(), lost, s.lapse != nil || s.held)
+	return s.withLogEnd(p), err
+}
+
+// withLogEnd adds to a plan where the node's log ends, and what it has lost.
+func (s *Survivor) withLogEnd(p Plan) Plan {
+	lostEntries, commands := s.log.Lost()
 	end := s.log.End()
 	p.Index = end.Index
 	p.Term = end.Term
@@ -107,7 +118,7 @@ func (s *Survivor) Plan(lost []string) (p Plan, err error) {
 			p.LostWrites = append(p.LostWrites, LostWrite{index, entry.Time, entry.Principal, action.Name(), action.ID})
 		}
 	}
-	return p, err
+	return p
 }
 
 // servers returns the Raft configuration. If that was lost to damage, servers rebuilds it from the Raft role that the
@@ -125,7 +136,7 @@ func (s *Survivor) servers() []consensus.Server {
 // HoldDownloads makes the plan put downloads on hold. It returns gallery.ErrNotAllowed if the cluster version is too
 // old for download holds, because the other surviving nodes may not understand the command.
 func (s *Survivor) HoldDownloads(p *Plan) error {
-	if version := s.m.View().Cluster().Version; version < feature.DownloadHold {
+	if version := s.m.View().Cluster().Version; version < feature.DownloadHold && p.NewSecrets == nil {
 		return &gallery.Error{
 			Kind: gallery.ErrNotAllowed,
 			Message: fmt.Sprintf(
@@ -143,20 +154,12 @@ func (s *Survivor) generation() uint64 { return s.log.Next().Index }
 
 // Recover carries out a plan atomically. Call it once, and start the node afterwards.
 func (s *Survivor) Recover(p Plan) error {
+	if p.NewSecrets != nil {
+		return s.recoverWithNewSecrets(p)
+	}
 	self := *s.m.View().Node(s.id.Node)
 	steps := s.renewed(slices.ContainsFunc(p.Members, func(m Member) bool { return m.Fate == Follows }))
-	if p.HoldDownloads {
-		steps = append(steps, &command.DownloadHold{Held: true})
-	}
-	if self.Seat == gallery.SeatStandby {
-		self.Seat = gallery.SeatVoter
-		steps = append(steps, &command.NodeUpdate{Node: self})
-	}
-	for _, m := range p.Members {
-		if m.Fate == Removed {
-			steps = append(steps, &command.NodeRemove{ID: m.ID})
-		}
-	}
+	steps = append(steps, p.commands(self)...)
 	if !s.hasAdminToken() {
 		token := newAdminToken()
 		if err := token.save(s.dir); err != nil { // first, so that a crash cannot leave a recovered node without it

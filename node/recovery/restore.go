@@ -14,7 +14,6 @@ import (
 
 	"loggia/api/authn"
 	"loggia/cluster/consensus"
-	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
@@ -32,17 +31,32 @@ type Restored struct {
 	Written    time.Time         `json:"written"`    // time of the backup's last command
 	Removed    []gallery.NodeID  `json:"removed"`    // the former nodes
 	TokenFile  string            `json:"tokenFile"`  // holds a new operator token
+
+	NewSecrets *SecretsReport `json:"newSecrets,omitempty"` // nil if the cluster keeps its secrets
+}
+
+// RestoreOptions change a restore. Each raises an older cluster version to the first that supports it.
+type RestoreOptions struct {
+	HoldDownloads bool
+	NewSecrets    bool
+	// Announce, if set, is called before the secrets are replaced.
+	Announce func(*SecretsReport)
 }
 
 // Restore creates the only node of a cluster that continues from a backup. The data directory must be empty or missing.
 // Besides the errors of ReadBackup, it returns gallery.ErrConflict if the directory is not empty, and
 // gallery.ErrInvalid if the cluster lacks the node's region.
-func Restore(l member.Local, from io.Reader) (Restored, error) { return restore(l, from, false) }
+func Restore(l member.Local, from io.Reader) (Restored, error) {
+	return RestoreWith(l, from, RestoreOptions{})
+}
 
 // RestoreHeld is Restore with a hold on downloads. It raises an older cluster version to the first that has one.
-func RestoreHeld(l member.Local, from io.Reader) (Restored, error) { return restore(l, from, true) }
+func RestoreHeld(l member.Local, from io.Reader) (Restored, error) {
+	return RestoreWith(l, from, RestoreOptions{HoldDownloads: true})
+}
 
-func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, err error) {
+// RestoreWith is Restore with options.
+func RestoreWith(l member.Local, from io.Reader, o RestoreOptions) (out Restored, err error) {
 	if err := empty(string(l.Dir)); err != nil {
 		return out, err
 	}
@@ -86,16 +100,29 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 		out.Removed = append(out.Removed, n.ID)
 		id.Former = append(id.Former, n.Address)
 	}
-	if err := keys(l, id, c); err != nil {
+
+	var last []command.Command
+	if o.NewSecrets {
+		out.NewSecrets = reportSecrets(v)
+		if o.Announce != nil {
+			o.Announce(out.NewSecrets)
+		}
+		id, last, err = replaceSecrets(id, c)
+	} else {
+		last, err = ownSigningKey(v, id.Secret)
+	}
+	if err != nil {
 		return out, err
 	}
-
-	token := newAdminToken()
-	last := []command.Command{token.put}
-	if holdDownloads {
-		last = append(last, &command.ClusterSetVersion{Version: max(c.Version, feature.DownloadHold)}, &command.DownloadHold{Held: true})
+	if o.HoldDownloads {
+		raise := &command.ClusterSetVersion{Version: max(c.Version, feature.DownloadHold)}
+		last = append([]command.Command{raise, &command.DownloadHold{Held: true}}, last...)
 	}
-	if out.Generation, err = replaceMembers(l, id, m, out.Removed, last); err != nil {
+	token := newAdminToken()
+	if out.Generation, err = replaceMembers(l, id, m, out.Removed, append(last, token.put)); err != nil {
+		return out, err
+	}
+	if err := l.Dir.IssueKeys(id, m.View().Cluster(), l.Hosts); err != nil {
 		return out, err
 	}
 	if out.TokenFile, err = l.Dir.TokenFile(), token.save(l.Dir); err != nil {
@@ -139,23 +166,6 @@ func sweep(dir string) error {
 		}
 	}
 	return err
-}
-
-// keys issues the new node's certificate from the cluster's CA.
-func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
-	ca, err := pki.Unseal(c.CACert, c.CAKey, id.Secret)
-	if err != nil {
-		return err
-	}
-	key, csr, err := pki.NewKey()
-	if err != nil {
-		return err
-	}
-	cert, err := ca.Issue(csr, pki.Node{Cluster: string(id.Cluster), ID: string(id.Node)}, l.Hosts, time.Now())
-	if err != nil {
-		return err
-	}
-	return l.Dir.SaveKeys(cert, key, ca.CertPEM())
 }
 
 // replaceMembers writes a Raft log in which the new node replaces all others, and returns the cluster's generation.

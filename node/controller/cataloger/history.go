@@ -55,6 +55,24 @@ func (w *worker) watchHead(ctx context.Context, r reading) error {
 	return err
 }
 
+// dropIllegitimate deletes the entries that a later generation has written to a store that this one has taken back. Only a
+// cluster whose secrets were replaced does that. cause is why the catalog could not be updated.
+func (w *worker) dropIllegitimate(ctx context.Context, r reading, cause error) {
+	cluster := r.view.Cluster()
+	if !cluster.SecretsReplaced() || !errors.Is(cause, history.ErrBehind) && !errors.Is(cause, history.ErrForeign) {
+		return
+	}
+	listed, err := catalog.List(ctx, r.store, catalog.ClusterPrefix(cluster.ID))
+	later := slices.DeleteFunc(listed, func(k catalog.Key) bool { return k.Generation <= cluster.Generation })
+	// A legitimate successor owns the store before it writes an entry, so the owner must be read after the listing.
+	if err != nil || len(later) == 0 || (&pass{reading: r}).checkOwner(ctx) != nil {
+		return
+	}
+	err = each(ctx, later, func(ctx context.Context, k catalog.Key) error { return r.store.Delete(ctx, k.String()) })
+	w.o.Log.Warn("deleting catalog entries that a copy of the cluster has written", "store", w.path, "entries", len(later), "error", err)
+	w.synced = revision{}
+}
+
 // listHeads returns the store's heads, if they are from this node's history.
 func (w *worker) listHeads(ctx context.Context, r reading) ([]catalog.Key, error) {
 	heads, err := catalog.List(ctx, r.store, catalog.KindPrefix(r.want.head.Cluster, catalog.KindHead))

@@ -91,8 +91,10 @@ func (w *worker) step(ctx context.Context, v *state.View) time.Duration {
 		return auditInterval
 	}
 	pause := min(max(minPause, scanShare*time.Since(began)), maxPause)
-	wait, err := w.reconcile(ctx, reading{view: v, storeID: w.id, store: store, keys: w.o.Keys, history: w.o.History, want: want})
+	r := reading{view: v, storeID: w.id, store: store, keys: w.o.Keys, history: w.o.History, want: want}
+	wait, err := w.reconcile(ctx, r)
 	if err != nil {
+		w.dropIllegitimate(ctx, r, err)
 		wait = w.fail(ctx, err)
 		pause = max(pause, wait)
 	}

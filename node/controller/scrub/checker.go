@@ -168,7 +168,8 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 	ours := c.prefixes(s.ID)
 	return paced.List(ctx, "", "", func(i blobstore.Info) error {
 		_, inCatalog := catalog.ParseKey(i.Key)
-		if i.Key == repository.IdentityKey || inCatalog || within(ours, i.Key) {
+		isIdentity := i.Key == repository.IdentityKey || i.Key == repository.ProofKey
+		if isIdentity || inCatalog || within(ours, i.Key) {
 			return nil
 		}
 		ours = c.prefixes(s.ID)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,9 @@ import (
 type History interface {
 	AdmitStore(ctx context.Context, name string, s blobstore.Store) error
 	NewerSegment(name string, finding error) error
+	ProveGeneration(*gallery.Cluster) []byte
+	IsSuccessor(generation uint64, proof []byte) bool
+	NoteContested(name string)
 }
 
 // dialAdmitted opens a store, and lets History read it before anything is written to it.
@@ -43,9 +47,18 @@ type history struct {
 	missing map[gallery.RepositoryKey][]gallery.Segment
 }
 
+// maxRollback is how many Raft entries a cluster whose secrets were replaced expects to have lost at most. A segment from
+// further ahead is from a restored copy, whose indexes follow the clock and advance by this much in a second. After a
+// larger rollback, the catalog's signed head stops the node.
+const maxRollback = 1 << 20
+
 func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
 	h := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}
 	v := m.o.State.View()
+	limit := uint64(math.MaxUint64)
+	if v.Cluster().SecretsReplaced() {
+		limit = v.Index() + maxRollback
+	}
 	for _, key := range v.RepositoryKeys(s.id) {
 		keys, err := repository.NewKeys(string(key.Domain), key.Slot)
 		if err != nil {
@@ -55,7 +68,8 @@ func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
 		err = s.store.List(ctx, prefix, "", func(object blobstore.Info) error {
 			found[object.Key] = true
 			digits, _, _ := strings.Cut(strings.TrimPrefix(object.Key, prefix), "/")
-			if epoch, err := strconv.ParseUint(digits, 16, 64); err == nil && strings.HasPrefix(object.Key, keys.Segments(epoch)) {
+			epoch, err := strconv.ParseUint(digits, 16, 64)
+			if err == nil && epoch <= limit && strings.HasPrefix(object.Key, keys.Segments(epoch)) {
 				h.newest = max(h.newest, epoch)
 			}
 			return nil

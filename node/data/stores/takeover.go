@@ -38,7 +38,43 @@ func (m *Manager) takeOver(ctx context.Context, name string, s blobstore.Store, 
 	if err != nil && !errors.Is(err, repository.ErrNoIdentity) {
 		return err
 	}
+	if err := m.proveGeneration(ctx, s, m.o.State.View().Cluster()); err != nil {
+		return err
+	}
 	return repository.WriteIdentity(ctx, s, want)
+}
+
+func (m *Manager) proveGeneration(ctx context.Context, s blobstore.Store, cluster *gallery.Cluster) error {
+	if !cluster.SecretsReplaced() || m.o.History == nil {
+		return nil
+	}
+	return s.Put(ctx, repository.ProofKey, m.o.History.ProveGeneration(cluster))
+}
+
+// reclaim takes a store back from another generation that cannot prove its descent from this cluster, such as one that was
+// restored from a stolen backup. It does so only if the cluster's secrets were replaced. It returns the resulting identity.
+func (m *Manager) reclaim(ctx context.Context, name string, s blobstore.Store, have repository.Identity) (repository.Identity, error) {
+	cluster := m.o.State.View().Cluster()
+	want := have
+	want.Cluster, want.Region = string(cluster.ID), string(m.o.Region)
+	if !cluster.SecretsReplaced() || m.o.History == nil || want != have || have.Generation == cluster.Generation {
+		return have, nil
+	}
+	want.Generation = cluster.Generation
+	if have.Generation < cluster.Generation {
+		return want, m.takeOver(ctx, name, s, want)
+	}
+
+	proof, err := repository.ReadProof(ctx, s)
+	if err != nil || m.o.History.IsSuccessor(have.Generation, proof) {
+		return have, err
+	}
+	m.o.History.NoteContested(name)
+	m.o.Log.Warn("a copy of the cluster without its secrets has claimed the store; taking it back", "store", name)
+	if err := m.proveGeneration(ctx, s, cluster); err != nil {
+		return have, err
+	}
+	return want, repository.OverwriteIdentity(ctx, s, want)
 }
 
 // checkUnused returns errInUse if the original cluster still uses the store. It writes a probe object, and asks the

@@ -149,10 +149,13 @@ directory must be empty and the region must exist in the backup. Then start the 
 FILE may be - for standard input.
 
 Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
-"loggia operator recover".`,
+"loggia operator recover".
+
+After a theft, --new-secrets replaces the cluster secret and all keys; see "loggia help stolen".`,
 	}
 	options := servercmd.NodeFlags(cmd)
 	hold := addHoldDownloadsFlag(cmd)
+	newSecrets := addNewSecretsFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := options()
 		if err != nil {
@@ -163,12 +166,12 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 			return err
 		}
 		defer from.Close()
-		restore := node.Restore
-		if *hold {
-			restore = node.RestoreHeld
-		}
 		board := progress.NewTransient(env.UI.Err)
-		r, err := restore(o, env.Version, board.Reader("restore", from, fileSize(from)), slog.New(slog.DiscardHandler))
+		with := recovery.RestoreOptions{HoldDownloads: *hold, NewSecrets: *newSecrets, Announce: func(r *recovery.SecretsReport) {
+			board.Close()
+			printEnded(env.UI, r)
+		}}
+		r, err := node.RestoreWith(o, env.Version, board.Reader("restore", from, fileSize(from)), slog.New(slog.DiscardHandler), with)
 		board.Close()
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", name, err)
@@ -179,6 +182,7 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 			return err
 		}
 		printNextSteps(env.UI, r.TokenFile, *hold)
+		printKept(env.UI, r.NewSecrets, member.Dir(o.Data))
 		return nil
 	}
 	return cmd
@@ -204,7 +208,10 @@ clusters report a problem when they meet, and a recovered non-voter holds its re
 Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
 the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
 Writes that reached only the lost nodes are lost. If the log is damaged, the recovery continues from the entry
-before the damage, and the plan lists the later writes.`,
+before the damage, and the plan lists the later writes.
+
+After a theft, stop all nodes and add --new-secrets, which replaces the cluster secret and all keys. The other
+nodes are removed, and join again with their stores; see "loggia help stolen".`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
@@ -212,6 +219,7 @@ before the damage, and the plan lists the later writes.`,
 	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
 	f.BoolVar(&force, "force", false, "recover even if another member responds and has a leader; this can leave two clusters")
 	hold := addHoldDownloadsFlag(cmd)
+	newSecrets := addNewSecretsFlag(cmd)
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
 			return clierr.Usagef("--data is required: the node's data directory")
@@ -223,7 +231,11 @@ before the damage, and the plan lists the later writes.`,
 			return err
 		}
 		defer func() { err = errors.Join(err, s.Close()) }()
-		p, err := s.Plan(lost)
+		plan := s.Plan
+		if *newSecrets {
+			plan = s.PlanNewSecrets
+		}
+		p, err := plan(lost)
 		if err == nil && *hold {
 			err = s.HoldDownloads(&p)
 		}
@@ -234,10 +246,14 @@ before the damage, and the plan lists the later writes.`,
 		if !force {
 			refusal = s.CheckLeaderless(cmd.Context(), port.Network{}, p)
 		}
+		if sure && refusal != nil {
+			return refusal
+		}
+		if p.NewSecrets != nil {
+			done()
+			printEnded(ui, p.NewSecrets)
+		}
 		if sure {
-			if refusal != nil {
-				return refusal
-			}
 			if err := s.Recover(p); err != nil {
 				return fmt.Errorf("recover: %w", err)
 			}
@@ -261,7 +277,8 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 		return err
 	}
 	fmt.Fprintf(ui.Err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, printable.Time(p.Written))
-	if slices.ContainsFunc(p.Members, func(m recovery.Member) bool { return m.Fate == recovery.Leads && !m.Voter }) {
+	nonVoter := slices.ContainsFunc(p.Members, func(m recovery.Member) bool { return m.Fate == recovery.Leads && !m.Voter })
+	if nonVoter && p.NewSecrets == nil {
 		ui.Warnf("this node had no vote, so it cannot tell lost voters from a failed link. If their quorum is running, it keeps " +
 			"running, and this node holds downloads and writes once they meet")
 	}
@@ -278,6 +295,7 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 		return nil
 	}
 	printNextSteps(ui, dir.TokenFile(), p.HoldDownloads)
+	printKept(ui, p.NewSecrets, dir)
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/pem"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -171,6 +172,10 @@ func printCAs(ui *output.Printer, keys v1.ClusterKeys) error {
 		t.Add(ca.Role, ca.Fingerprint, printable.Time(ca.Expires))
 	}
 	err := printKeys(ui, keys, t)
+	if slices.ContainsFunc(keys.CAs, func(ca v1.CA) bool { return ca.Exposed }) {
+		ui.Warnf("the old CA is from before the secrets were replaced. It admits no node, but until it is retired, whoever has " +
+			"the old secrets can pose as the cluster to hosts and clients")
+	}
 	switch keys.CAPhase {
 	case v1.RotationPrepared:
 		fmt.Fprintln(ui.Err, `Next: install the output of "loggia operator ca export" on every client, `+

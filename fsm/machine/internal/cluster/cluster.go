@@ -31,6 +31,7 @@ var Handlers = []apply.Handler{
 	apply.Handle(clusterSetGeneration),
 	apply.Handle(clusterSetCollection),
 	apply.Handle(clusterSetKeys),
+	apply.Handle(secretsReplace),
 	apply.Handle(downloadHold),
 	apply.Handle(evidenceDismiss),
 
@@ -60,6 +61,7 @@ func clusterInit(e *apply.Entry, c *command.ClusterInit) (*gallery.Cluster, erro
 	row.Lineage = nil
 	row.Marks = nil
 	row.Dismissed = nil
+	row.FormerSecrets = nil
 	state.Put(e.Tx, &row)
 	if row.Version >= feature.Tenancy {
 		tenancy.CreateTenancyRows(e, &row)

@@ -169,6 +169,13 @@ func deploymentCancel(e *apply.Entry, c *command.DeploymentCancel) (*apply.None,
 	return nil, nil
 }
 
+// CancelDeployments cancels all running deployments.
+func CancelDeployments(tx *state.Tx) {
+	for _, row := range tx.RunningDeployments() {
+		setDeploymentState(tx, *row, gallery.DeploymentCanceled)
+	}
+}
+
 func deploymentDelete(e *apply.Entry, c *command.DeploymentDelete) (*apply.None, error) {
 	row := e.Deployment(c.Ref)
 	if row == nil {
