@@ -3,9 +3,13 @@ package service_test
 import (
 	"errors"
 	"testing"
+	"time"
 
+	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/testing/harness/memservice"
 )
 
@@ -26,4 +30,30 @@ func TestEstimateRefusesNewRestrictedRegions(t *testing.T) {
 	c.Must(c.Cluster.PutRegionAccess(c.Operator, gallery.RegionAccess{Region: "south", Subscription: memservice.Subscription,
 		State: gallery.RegionAccessApproved}))
 	c.Must(c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}))
+}
+
+func TestEstimateCountsTheUsedShare(t *testing.T) {
+	c := memservice.New(t)
+	ref := gallery.VersionRef{ImageRef: c.AddImage().Ref, Version: gallery.Version{Major: 1}}
+	const id = "00000001-0000-4000-8000-000000000001"
+	v, root := c.Machine.View(), digest.Of(nil)
+	granted := c.Apply(&command.UploadOpen{ID: id, Domain: gallery.DomainOf(memservice.Tenant), Region: "north", Store: v.Stores("north")[0].ID,
+		Node: v.Nodes("north")[0].ID, Content: gallery.ContentDisk, Size: 1 << 20, Lease: time.Minute, Life: time.Hour,
+	}).(*command.UploadGranted)
+	c.Apply(&command.UploadComplete{ID: id, Epoch: granted.Upload.Claim.Epoch, RepositoryEpoch: granted.RepositoryEpoch, Disk: id,
+		Root: root, Table: root, Stored: 1000, Used: 600})
+	c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+		v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: id}}
+		v.Publishing.TargetRegions = []gallery.TargetRegion{{Region: "north"}}
+		return nil
+	}))
+
+	got, err := c.Usage.Estimate(c.Operator, ref, func(v *gallery.ImageVersion) error {
+		v.Publishing.TargetRegions = append(v.Publishing.TargetRegions, gallery.TargetRegion{Region: "south", ReplicaCount: 1})
+		return nil
+	}, v1.EstimateRequest{})
+	c.Must(nil, err)
+	if south := got.Regions[1]; south.Bytes != 600 || south.SpaceNeeded != 600 {
+		t.Errorf("got %+v", south)
+	}
 }

@@ -74,7 +74,7 @@ func MissingBytes(ctx context.Context, target Target, o Options) (bytes int64, _
 	}()
 	for pieces := range found {
 		for _, piece := range pieces {
-			bytes += piece.stored
+			bytes += piece.space
 			p.drop(piece)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
+	"loggia/transfer/manifest"
 	"loggia/transfer/pack"
 	"loggia/transfer/serve/servetest"
 )
@@ -134,4 +135,23 @@ func TestSlowTargetCausesNoSecondRequest(t *testing.T) {
 			t.Errorf("%d of %d chunks were requested twice", len(asked)-len(distinct), len(distinct))
 		}
 	})
+}
+
+func TestSpaceOfAPartlyWantedFrame(t *testing.T) {
+	chunks := slices.Repeat([]chunk.Ref{{Length: 1000}}, 10)
+	for name, c := range map[string]struct {
+		stored uint32
+		wanted int
+		space  int64
+	}{
+		"sent whole":       {4000, 5, 4000},
+		"compressed again": {4000, 4, 2400},
+		"incompressible":   {10_000, 4, 4000},
+		"less than a byte": {9, 1, 1},
+	} {
+		j := job{frame: manifest.Frame{Stored: c.stored, Chunks: chunks}, want: chunks[:c.wanted]}
+		if got := j.space(); got != c.space {
+			t.Errorf("%s: got %d, want %d", name, got, c.space)
+		}
+	}
 }

@@ -30,6 +30,7 @@ type piece struct {
 	length   int   // encoded size of the jobs
 	jobs     int   // number of jobs
 	stored   int64 // estimated bytes to download
+	space    int64 // estimated bytes in the target, with a margin
 	chunks   int   // number of missing chunks
 
 	done          bool
@@ -83,6 +84,7 @@ func (p *plan) add(at Piece, jobs []job) (*piece, error) {
 		out.length += j.size()
 		out.chunks += len(j.want)
 		out.stored += j.stored()
+		out.space += j.space()
 	}
 	if p.memory.Load()+int64(out.length) <= planMemory {
 		p.memory.Add(int64(out.length))
@@ -109,17 +111,28 @@ func (p *plan) drop(at *piece) {
 	}
 }
 
+// plain returns the uncompressed length of the wanted chunks.
+func (j job) plain() (bytes int64) {
+	for _, c := range j.want {
+		bytes += int64(c.Length)
+	}
+	return bytes
+}
+
 // stored estimates how many bytes a source sends for the job: the whole frame if at least half of it is wanted, and
 // otherwise only the wanted fraction.
 func (j job) stored() int64 {
-	var plain int64
-	for _, c := range j.want {
-		plain += int64(c.Length)
-	}
-	if 2*plain < j.frame.Plain() {
+	if plain := j.plain(); 2*plain < j.frame.Plain() {
 		return j.frame.Share(plain)
 	}
 	return int64(j.frame.Stored)
+}
+
+// space is stored with a margin of 50% for chunks that are taken out of their frame. They compress less well without
+// their neighbors, but do not outgrow their uncompressed length.
+func (j job) space() int64 {
+	stored := j.stored()
+	return min(stored+stored/2, max(stored, j.plain()), int64(j.frame.Stored))
 }
 
 // size returns the length of the job's encoding by appendJob.
