@@ -12,9 +12,11 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
+	"loggia/transfer/internal/idfilter"
 )
 
 // MaxSegments limits the segments that one run covers.
@@ -71,13 +73,17 @@ func blockChecksum(block []byte, salt uint32, number int) uint64 {
 	return uint64(salt+uint32(number))<<32 | uint64(crc32.Checksum(block[:blockEntries*entrySize], castagnoli))
 }
 
-// Run is an open run. It keeps 8 bytes in memory for each 511 entries, and is safe for concurrent use.
+// Run is an open run. It keeps 8 bytes in memory for each 511 entries, and a small one may also keep a filter. It is safe
+// for concurrent use.
 type Run struct {
 	r        io.ReaderAt
 	salt     uint32
 	entries  int64
 	segments []Segment
 	firsts   []Entry // of each block
+
+	lookups atomic.Int64 // until there is a filter
+	filter  atomic.Pointer[idfilter.Filter]
 }
 
 // Open reads and verifies the trailer of a run of size bytes. Blocks are verified whenever they are read.
@@ -123,9 +129,12 @@ func Open(r io.ReaderAt, size int64) (*Run, error) {
 func (r *Run) Segments() []Segment { return r.segments }
 
 // Lookup appends the numbers of the segments that may list a chunk. The other covered segments do not list it.
-// It nearly always reads one block.
+// It nearly always reads one block, or none.
 func (r *Run) Lookup(id chunk.ID, numbers []int) ([]int, error) {
 	low, high := EntryOf(id, 0), EntryOf(id, MaxSegments-1)
+	if absent, err := r.excludes(low); absent || err != nil {
+		return numbers, err
+	}
 	at, exact := slices.BinarySearch(r.firsts, low)
 	if !exact && at > 0 {
 		at--
@@ -133,10 +142,7 @@ func (r *Run) Lookup(id chunk.ID, numbers []int) ([]int, error) {
 	buf := blocks.Get().(*[blockSize]byte)
 	defer blocks.Put(buf)
 	for ; at < len(r.firsts) && r.firsts[at] <= high; at++ {
-		if err := readAt(r.r, buf[:], int64(at)*blockSize); err != nil {
-			return nil, err
-		}
-		block, err := r.verify(buf[:], at)
+		block, err := r.readBlock(buf, at)
 		if err != nil {
 			return nil, err
 		}
@@ -149,6 +155,14 @@ func (r *Run) Lookup(id chunk.ID, numbers []int) ([]int, error) {
 		}
 	}
 	return numbers, nil
+}
+
+// readBlock returns the verified entries of a block, in buf.
+func (r *Run) readBlock(buf *[blockSize]byte, number int) ([]byte, error) {
+	if err := readAt(r.r, buf[:], int64(number)*blockSize); err != nil {
+		return nil, err
+	}
+	return r.verify(buf[:], number)
 }
 
 // verify returns the entries of the block with that number, without the padding of the last one.

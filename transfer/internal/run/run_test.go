@@ -162,3 +162,31 @@ func withChecksums(b []byte) []byte {
 	le.PutUint32(b[len(b)-4:], crc32.Checksum(b[blockSize:len(b)-4], castagnoli))
 	return b
 }
+
+type countedReads struct {
+	io.ReaderAt
+	n int
+}
+
+func (r *countedReads) ReadAt(b []byte, off int64) (int, error) {
+	r.n++
+	return r.ReaderAt.ReadAt(b, off)
+}
+
+func TestSmallRunIsRarelyReadForNewChunks(t *testing.T) {
+	const misses = 2000
+	b := randomSample(seeded.Rand(t), 1, universe).encode(t, 0)
+	reads := &countedReads{ReaderAt: bytes.NewReader(b)}
+	r, err := Open(reads, int64(len(b)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := range misses {
+		if got, err := r.Lookup(idOf(universe+n), nil); len(got) > 0 || err != nil {
+			t.Fatalf("a new chunk is in the segments %v: %v", got, err)
+		}
+	}
+	if reads.n > misses/20 {
+		t.Errorf("%d reads for %d new chunks", reads.n, misses)
+	}
+}
