@@ -153,10 +153,10 @@ func (l *List) Search(id chunk.ID, try func(i int, s *index.Segment) (more bool,
 		for _, i := range positions {
 			s, err := l.segments[i].reader(p.inMemory[i])
 			if err != nil {
-				return false, err
+				return false, l.segments[i].recheck(err)
 			}
 			if more, err := try(i, s); !more || err != nil {
-				return false, err
+				return false, l.segments[i].recheck(err)
 			}
 		}
 		return true, nil

@@ -123,6 +123,21 @@ func (s *segment) distrustFile() {
 	s.x.shared.setFile(s, nil)
 }
 
+// recheck passes on the error of a lookup. If that has met an invalid record, the file may have changed since it was
+// verified. The lookup then fails with ErrUnavailable, and the next one downloads the file again.
+func (s *segment) recheck(err error) error {
+	if !errors.Is(err, index.ErrDamaged) {
+		return err
+	}
+	s.distrustFile()
+	s.onDemand.Store(nil)
+	if s.open() == nil {
+		return err
+	}
+	s.x.losses.Add(1)
+	return fmt.Errorf("%w: %w: the file of segment %s has become corrupt", blobstore.ErrUnavailable, ErrUnavailable, s.id.Short())
+}
+
 // trustFile accepts a file that this process has just written and verified.
 func (s *segment) trustFile() error {
 	s.verifying.Lock()
