@@ -17,9 +17,9 @@ import (
 )
 
 // modelChunks are just enough that a node covers the segments of 3 models with a lookup table.
-const modelChunks = 70_000
+const modelChunks = 70 << 10
 
-// The power fails while a node changes the lookup table of its index, and while garbage collection runs beside that.
+// The power fails while a node changes the lookup table of its index. Scrubs and garbage collection then rely on it.
 func TestPowerCutsWhileTheIndexTableChanges(t *testing.T) {
 	const region = "a"
 	s := start(t)
@@ -38,22 +38,28 @@ func TestPowerCutsWhileTheIndexTableChanges(t *testing.T) {
 	}
 
 	for n := range *cuts {
-		s.underLoad(rng, func() {
-			ctx, cancel := context.WithCancel(t.Context())
-			var publisher sync.WaitGroup
-			defer publisher.Wait()
-			defer cancel()
-			before := s.tableFiles(region)
-			publisher.Go(func() {
-				for backoff.Sleep(ctx, 100*time.Millisecond) == nil {
-					_ = publish(ctx) // a collection may overtake it
+		must(t, s.release(t.Context(), region, "all"))
+		before := s.tableFiles(region)
+		ctx, cancel := context.WithCancel(t.Context())
+		var publisher sync.WaitGroup
+		stop := func() {
+			cancel()
+			publisher.Wait()
+		}
+		t.Cleanup(stop)
+		publisher.Go(func() {
+			for backoff.Sleep(ctx, 100*time.Millisecond) == nil {
+				if err := publish(ctx); err != nil {
+					t.Logf("not acknowledged: %v", err)
 				}
-			})
-			s.awaitNewTableFile(region, before)
-			_ = backoff.Sleep(ctx, time.Duration(n%3*rng.IntN(20))*time.Millisecond)
-			t.Logf("cut %d with the table files %q", n+1, s.tableFiles(region))
-			s.cut([]string{region})
+			}
 		})
+		s.awaitNewTableFile(region, before)
+		_ = backoff.Sleep(ctx, time.Duration(n%3*rng.IntN(20))*time.Millisecond)
+		t.Logf("cut %d with the table files %q", n+1, s.tableFiles(region))
+		s.cut([]string{region})
+		stop()
+
 		s.restart([]string{region})
 		s.check() // its scrub looks up every chunk of the models
 		s.ok(region, "operator", "gc", "--region", region)

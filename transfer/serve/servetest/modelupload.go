@@ -21,6 +21,7 @@ func (m Model) Size() int64 {
 const uploadSpan = 2048
 
 // Send passes the model to deliver as the batches of an upload, and returns the root of its manifest.
+// The model must have a multiple of 1,024 chunks, so that its holes are aligned.
 func (m Model) Send(ctx context.Context, deliver func(batch []byte) error) (chunk.ID, error) {
 	params := chunk.DefaultParams()
 	tree, err := manifest.NewBuilder(params, m.Size(), func(context.Context, chunk.ID, []byte) error { return nil })
