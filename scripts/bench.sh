@@ -19,6 +19,7 @@ memory      peak memory with disks of 1 GiB to 1 TiB, with 12 GB of data, and wi
 clone       new disk space and time of a seeded pull on XFS
 many        CPU time and memory at 1,000 and 10,000 versions
 large       jobs beside a store of 50 GB to 5 TB, and with a disk of 1 TB, on scale models
+aging       reads of the newest version after 30, 100 and 365 builds, and the price of defragmentation
 regions     CPU time per region at 10, 40 and 100 regions'
 
 if [[ $name == list ]]; then
@@ -112,6 +113,10 @@ clone)
   scripts/setup.sh demo test
   scripts/images.sh - v1 v2 v2b
   compare "${paths[@]}" "$@"
+  ;;
+aging)
+  "$GO" run ./scripts/s3install versitygw
+  run -out "$BENCH_OUT/$name" "$@"
   ;;
 many) compare "$@" ;;
 large | regions) compare -out "$BENCH_OUT/$name" "$@" ;;

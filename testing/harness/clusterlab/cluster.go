@@ -48,6 +48,7 @@ type Cluster struct {
 	nodes   map[string]*Process
 	s3      map[string]*Bucket
 	ports   map[regionPort]int // nil with Networks
+	joined  []string           // the regions that Join has added
 	token   string
 	spawner *spawner
 	peak    int64 // highest peak RSS of a command started by Run, in bytes
@@ -55,7 +56,7 @@ type Cluster struct {
 
 // New makes a cluster and waits until every region is ready.
 func New(ctx context.Context, o Options) (*Cluster, error) {
-	if o.S3 != "" && len(o.S3Helper) == 0 {
+	if len(o.S3Helper) == 0 {
 		self, err := os.Executable()
 		if err != nil {
 			return nil, err
@@ -81,7 +82,7 @@ func (c *Cluster) build(ctx context.Context) (err error) {
 	}
 	for i, r := range c.o.Regions {
 		if c.o.S3 != "" && c.regionOf(r) == r {
-			if c.s3[r], err = c.startS3(ctx, r); err != nil {
+			if c.s3[r], err = c.startS3(ctx, r, c.o.S3); err != nil {
 				return err
 			}
 		}
@@ -115,7 +116,7 @@ func (c *Cluster) regionOf(name string) string {
 
 // raftRole is the Raft role that a region joins with.
 func (c *Cluster) raftRole(region string) string {
-	if c.o.Voters > 0 && slices.Index(c.o.Regions, region) >= c.o.Voters {
+	if slices.Contains(c.joined, region) || c.o.Voters > 0 && slices.Index(c.o.Regions, region) >= c.o.Voters {
 		return "standby"
 	}
 	return "voter"
@@ -203,7 +204,7 @@ func (c *Cluster) configure(ctx context.Context, region string, first bool) (err
 			return err
 		}
 	}
-	return os.WriteFile(filepath.Join(c.dir(region), "loggia.yaml"), []byte(config), 0o600)
+	return os.WriteFile(c.ConfigFile(region), []byte(config), 0o600)
 }
 
 func (c *Cluster) level() string {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -107,8 +108,8 @@ func MaxRSS(cmd *exec.Cmd) int64 {
 
 // Start starts a region's daemon; it does not wait.
 func (c *Cluster) Start(ctx context.Context, region string) error {
-	args := []string{c.o.Loggia, "server", "--config", filepath.Join(c.dir(region), "loggia.yaml")}
-	if c.raftRole(region) != "voter" {
+	args := []string{c.o.Loggia, "server", "--config", c.ConfigFile(region)}
+	if c.raftRole(region) != "voter" && !slices.Contains(c.joined, region) {
 		args = append([]string{"nice", "-n", "19"}, args...)
 	}
 	p, err := c.spawn(c.command(ctx, region, args[0], args[1:]...), filepath.Join(c.dir(region), "log"))

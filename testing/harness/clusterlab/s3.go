@@ -51,9 +51,9 @@ func ServeS3(kind, dir, addr string) error {
 }
 
 // startS3 starts a server in the region's network namespace, through a helper command that prints its address.
-func (c *Cluster) startS3(ctx context.Context, region string) (*Bucket, error) {
+func (c *Cluster) startS3(ctx context.Context, region, kind string) (*Bucket, error) {
 	// The helper cannot download the server, because its namespace has no route to the outside.
-	if _, err := s3servers.Install(ctx, s3servers.Kind(c.o.S3), os.Stderr); err != nil {
+	if _, err := s3servers.Install(ctx, s3servers.Kind(kind), os.Stderr); err != nil {
 		return nil, err
 	}
 	dir := filepath.Join(c.dir(region), "s3")
@@ -61,7 +61,7 @@ func (c *Cluster) startS3(ctx context.Context, region string) (*Bucket, error) {
 		return nil, err
 	}
 	at := cmp.Or(c.o.S3In, region)
-	args := append(append([]string(nil), c.o.S3Helper[1:]...), c.o.S3, dir, fmt.Sprintf("%s:%d", c.host(at), c.port(region, s3Port)))
+	args := append(append([]string(nil), c.o.S3Helper[1:]...), kind, dir, fmt.Sprintf("%s:%d", c.host(at), c.port(region, s3Port)))
 	cmd := c.command(ctx, at, c.o.S3Helper[0], args...)
 	out, in, err := os.Pipe()
 	if err != nil {

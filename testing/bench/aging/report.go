@@ -1,0 +1,106 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+
+	"loggia/testing/bench/measure"
+)
+
+// stage is the state of a history after some builds.
+type stage struct {
+	Mode    mode       `json:"mode"`
+	Builds  int        `json:"builds"`
+	Fresh   reads      `json:"fresh"`
+	With    siteResult `json:"defragmented"`
+	Without siteResult `json:"notDefragmented"`
+}
+
+// reference is what a row is compared with.
+type reference int
+
+const (
+	freshStore reference = iota
+	notDefragmented
+)
+
+// row is a figure of a region, and its limit as a multiple of the reference.
+type row struct {
+	name      string
+	value     func(regionResult) float64
+	reference reference
+	limit     float64 // 0: not judged
+	timed     bool
+}
+
+func megabytes(n int64) float64 { return float64(n) / 1e6 }
+
+var rows = []row{
+	{name: "download, requests", limit: 2, value: func(r regionResult) float64 { return float64(r.Download.Requests) }},
+	{name: "download, MB", limit: 1.15, value: func(r regionResult) float64 { return megabytes(r.Download.Bytes) }},
+	{name: "download at 200 ms, s", limit: 1.25, timed: true, value: func(r regionResult) float64 { return r.FarDownload.Seconds }},
+	{name: "direct pull, requests", limit: 4, value: func(r regionResult) float64 { return float64(r.DirectPull.Requests) }},
+	{name: "new site, requests", limit: 2, value: func(r regionResult) float64 { return float64(r.Fill.Requests) }},
+	{name: "oldest version, requests", reference: notDefragmented, limit: 1,
+		value: func(r regionResult) float64 { return float64(r.Oldest.Requests) }},
+	{name: "oldest version, MB", reference: notDefragmented, limit: 1,
+		value: func(r regionResult) float64 { return megabytes(r.Oldest.Bytes) }},
+	{name: "written by GC, MB", reference: notDefragmented, limit: 3.5,
+		value: func(r regionResult) float64 { return megabytes(r.Written) }},
+	{name: "stored on average, MB", reference: notDefragmented, limit: 1.05,
+		value: func(r regionResult) float64 { return megabytes(r.MeanStored) }},
+	{name: "stored now, MB", reference: notDefragmented, value: func(r regionResult) float64 { return megabytes(r.Stored) }},
+	{name: "runs that defragmented", reference: notDefragmented, value: func(r regionResult) float64 { return float64(r.Rewrites) }},
+}
+
+// sentLimit is how much more the regions may send to each other with defragmentation.
+const sentLimit = 1.02
+
+func (s stage) String() string { return fmt.Sprintf("%s, %d builds", s.Mode, s.Builds) }
+
+// print writes the stage's table in one piece, because the histories run concurrently.
+func (s stage) print(out io.Writer) error {
+	table := measure.Table{Head: []string{s.String(), "fresh", "home, off", "home, on", "replica, off", "replica, on"}}
+	cell := func(value float64) string { return fmt.Sprintf("%.1f", value) }
+	for _, r := range rows {
+		cells := []any{r.name, ""}
+		if r.reference == freshStore {
+			cells[1] = cell(r.value(regionResult{reads: s.Fresh}))
+		}
+		for _, region := range []string{home, replica} {
+			cells = append(cells, cell(r.value(s.Without.Regions[region])), cell(r.value(s.With.Regions[region])))
+		}
+		table.Row(cells...)
+	}
+	table.Row("sent between regions, MB", "", "", "", measure.MB(s.Without.Sent), measure.MB(s.With.Sent))
+	var text bytes.Buffer
+	if err := table.Print(&text); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(out, &text)
+	return err
+}
+
+func (s stage) judge(v *measure.Verdicts, timed bool) {
+	for _, region := range []string{home, replica} {
+		for _, r := range rows {
+			name := fmt.Sprintf("%v, %s: %s", s, region, r.name)
+			base, unit := r.value(regionResult{reads: s.Fresh}), "times a fresh store"
+			if r.reference == notDefragmented {
+				base, unit = r.value(s.Without.Regions[region]), "times without defragmentation"
+			}
+			ratio := r.value(s.With.Regions[region]) / base
+			switch {
+			case r.limit == 0:
+			case r.timed && !timed:
+				v.Skip(name, "-far is off")
+			case r.timed:
+				v.Goal(name, ratio, r.limit, unit)
+			default:
+				v.AtMost(name, ratio, r.limit, unit)
+			}
+		}
+	}
+	v.AtMost(fmt.Sprint(s, ": sent between regions"), float64(s.With.Sent)/float64(s.Without.Sent), sentLimit, "times without defragmentation")
+}
