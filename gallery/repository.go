@@ -153,6 +153,22 @@ const (
 	CollectionFailed      CollectionReason = "Failed"
 )
 
+// DefragmentObstacle is why a garbage collection has left scattered data as it is, or has not looked for any.
+type DefragmentObstacle string
+
+// The obstacles. Values may only be added.
+const (
+	DefragmentDisabled     DefragmentObstacle = "Disabled"     // in the node's configuration
+	DefragmentUpgrading    DefragmentObstacle = "Upgrading"    // the cluster version is below 18
+	DefragmentPurge        DefragmentObstacle = "Purge"        // a purge does not defragment
+	DefragmentKeepsDeleted DefragmentObstacle = "KeepsDeleted" // the bucket has versioning or Object Lock
+	DefragmentNoSpace      DefragmentObstacle = "NoSpace"
+	DefragmentPostponed    DefragmentObstacle = "Postponed"  // the previous run has stopped, or the bucket's settings were unreadable
+	DefragmentNoKey        DefragmentObstacle = "NoKey"      // the data key is unavailable
+	DefragmentUnreadable   DefragmentObstacle = "Unreadable" // some of the data is damaged
+	DefragmentRunLimit     DefragmentObstacle = "RunLimit"   // the next run continues
+)
+
 // Collection is one garbage collection run on a repository. Byte counts refer to stored objects.
 type Collection struct {
 	Claim   uint64           `cbor:"1,keyasint,omitempty"` // lease epoch
@@ -176,6 +192,9 @@ type Collection struct {
 	Unerased string `cbor:"16,keyasint,omitempty" since:"14"`
 	// More means that the run has reached one of its limits, so the next one will find more garbage.
 	More bool `cbor:"17,keyasint,omitempty" since:"18"`
+	// Defragmented counts the bytes of current versions that were rewritten in disk order or, in a dry run, would be.
+	Defragmented int64              `cbor:"18,keyasint,omitempty" since:"18"`
+	Obstacle     DefragmentObstacle `cbor:"19,keyasint,omitempty" since:"18"`
 }
 
 // Held reports whether the run needs an operator. No further run starts until one is requested.

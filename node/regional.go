@@ -336,6 +336,8 @@ func (r *regional) buildMaintenance() {
 		Rates:    collectionRates,
 		Clock:    n.clock,
 		Log:      n.logger("collection"),
+
+		Defragment: n.config.Collection.Defragment,
 	})
 
 	r.checker = scrub.New(scrub.Options{

@@ -38,13 +38,20 @@ type Collection struct {
 
 	More     bool         `json:"more,omitempty"`    // the last run reached a limit, and has left garbage to the next
 	Progress WorkProgress `json:"progress,omitzero"` // of a run that has taken more than a few seconds
+
+	// Defragmented counts the bytes of current versions that the last run rewrote in disk order. A dry run counts those
+	// that a run would rewrite.
+	Defragmented int64 `json:"bytesDefragmented,omitempty"`
+	// DefragmentObstacle is why the run left scattered data as it is, or did not look for any: Disabled, Upgrading, Purge,
+	// KeepsDeleted, NoSpace, Postponed, NoKey, Unreadable or RunLimit.
+	DefragmentObstacle string `json:"defragmentObstacle,omitempty"`
 }
 
 // WorkProgress is the progress of a garbage collection or a scrub. It is updated every 30 s.
 type WorkProgress struct {
 	Store string `json:"store"` // name
-	// Phase is Marking, Assigning, Compacting, Listing, Verifying, Indexing or Deleting for a garbage collection, and
-	// Reindexing, Indexing, Walking, Listing, Reading or Repairing for a scrub. A phase can recur.
+	// Phase is Marking, Assigning, Defragmenting, Compacting, Listing, Verifying, Indexing or Deleting for a garbage
+	// collection, and Reindexing, Indexing, Walking, Listing, Reading or Repairing for a scrub. A phase can recur.
 	Phase string `json:"phase"`
 	Done  int64  `json:"done"`
 	Total int64  `json:"total,omitempty"` // absent if it is unknown

@@ -155,4 +155,5 @@ const (
 	RepositoryProgress = 18 // collections and scrubs report their progress, and a collection can fence completions
 	LargeIndexes       = 18 // a repository has more live segments, and a completion can add them in several commands
 	UsedShares         = 18 // a disk records the share of its frames that it uses, and counts as that
+	Defragmentation    = 18 // a collection rewrites the scattered parts of current versions, and reports that
 )

@@ -66,6 +66,8 @@ type Collection struct {
 	Grace    time.Duration `yaml:"grace"`
 	Requests int           `yaml:"requests"` // store requests per second; default 200, 0 is unlimited
 	Bytes    Bytes         `yaml:"bytes"`    // bytes read and written per second; default 64 MiB, 0 is unlimited
+	// rewrite the scattered parts of current versions; turn it off if the store bills a minimum term; default true
+	Defragment bool `yaml:"defragment"`
 }
 
 // Checks configures the scheduled scrubs of the region's stores. While replication or uploads run in the region, the
@@ -219,7 +221,7 @@ func Defaults() Options {
 		Memory:  Memory{Limit: budget.NodeLimit, Buffers: budget.NodeBuffers, ReadCache: budget.NodeReadCache},
 		Log:     Log{Level: "info", Format: "text"},
 
-		Collection: Collection{Period: 6 * time.Hour, Grace: 2 * time.Hour, Requests: 200, Bytes: 64 << 20},
+		Collection: Collection{Period: 6 * time.Hour, Grace: 2 * time.Hour, Requests: 200, Bytes: 64 << 20, Defragment: true},
 		Checks:     Checks{Period: 30 * 24 * time.Hour, Quick: 24 * time.Hour, Requests: 100, Bytes: 32 << 20, Repair: true},
 		Deltas:     Deltas{Mode: deltapolicy.Auto, Cache: defaultDeltaCache},
 	}

@@ -91,6 +91,8 @@ var bugs = []bug{
 		right: "d.shared, d.explained = true, true", wrong: "d.explained = true"},
 	{name: "GC deletes a pack that a later replica needs", rule: "D2", file: "transfer/collect/follow.go", pkg: "transfer/collect", tests: "Later",
 		right: "if !ok {", wrong: "if !ok && false {"},
+	{name: "GC drops the old copies without reading the defragmented ones back", rule: "D2", file: "transfer/collect/compact.go", pkg: "transfer/collect",
+		tests: "DefragmentedPacksAreReadBack", right: "if err := c.Repository.VerifyPack(c.ctx, p); err != nil {", wrong: "if err := c.ctx.Err(); err != nil {"},
 	{name: "GC leaves a reused pack out of the index", rule: "D2", file: "transfer/collect/rewrite.go", pkg: "transfer/collect", tests: "LaterReuse",
 		right: "slices.ContainsFunc(s.dead, revived) {", wrong: "slices.ContainsFunc(s.dead[:0], revived) {"},
 	{name: "custody: a repair drops a pack whose chunks it has not replaced", rule: "D9", file: "node/data/repair/round.go", pkg: "node/controller/scrub", tests: ".",

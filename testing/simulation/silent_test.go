@@ -43,7 +43,7 @@ const (
 	quickPeriod = time.Minute
 )
 
-// TestSilentFaults damages several regions at once, while replicas are removed, drained and collected, and
+// TestSilentFaults damages several regions at once, while replicas are removed, drained, collected and defragmented, and
 // older backups are restored. The oracle checks every deletion (D2, D13).
 // In the end all versions must heal without an operator (D9), and all garbage must go.
 // LOGGIA_SEED is the first seed, and LOGGIA_SEEDS their number.
@@ -131,10 +131,13 @@ func (s *rot) run() {
 	for range 3 {
 		s.publishNew()
 	}
+	s.scatter("a", true)
+	s.collectAll(false)
+	s.awaitDefragmentation()
 	<-time.After(10 * time.Second)
 	steps := []func(){s.publishNew, s.delete, s.pull, s.pull, s.damage, s.damage, s.damage, s.damageIndex, s.misbehave, s.misbehave,
 		s.retarget, s.retarget, s.retarget, s.retain, s.drainRegion, s.drainStore, s.spread, s.collect, s.collect, s.restart,
-		s.restoreAfterMoves}
+		s.restoreAfterMoves, s.nightlyBuilds}
 	for step := 0; step < 30 && !s.t.Failed(); step++ {
 		s.damageRuns()
 		oneOf(s, steps)()

@@ -241,7 +241,8 @@ const (
 )
 
 // packsToCompact chooses candidates, lowest live share first, until the remaining dead data is within maxDeadShare. A
-// purge chooses all candidates. more is true if a limit has left some of that work to the next run.
+// purge chooses all candidates. Those that defragmentation has vacated are chosen too, as far as its space allows: in a
+// large store, their old copies would otherwise stay for good. more is true if a limit has left some of that work to the next run.
 func (r *Run) packsToCompact() (chosen map[repository.Object]bool, segments map[int]bool, more bool) {
 	a := r.assigned
 	all := slices.Clone(a.candidates)
@@ -249,10 +250,12 @@ func (r *Run) packsToCompact() (chosen map[repository.Object]bool, segments map[
 	chosen, segments = map[repository.Object]bool{}, map[int]bool{}
 	refs := r.marks.view.Refs()
 	rewritten, bytes := len(a.rewrite), a.bytes
-	chunks := 0
+	tolerable := func() bool { return float64(bytes-a.live) <= maxDeadShare*float64(bytes) }
+	chunks := r.defragmented
 	for _, c := range all {
-		if !r.Purge && float64(bytes-a.live) <= maxDeadShare*float64(bytes) {
-			return chosen, segments, false
+		vacated := r.vacated[object(c.Pack)] && c.live <= r.spare
+		if !r.Purge && !vacated && tolerable() {
+			continue
 		}
 		another := a.rewrite[refs[c.segment]] == nil && !segments[c.segment]
 		if another && rewritten >= maxSegments || chunks >= maxMovedChunks { // the old pack could not be deleted
@@ -266,6 +269,7 @@ func (r *Run) packsToCompact() (chosen map[repository.Object]bool, segments map[
 		segments[c.segment] = true
 		bytes -= c.Size - c.live
 		chunks += c.marked
+		r.spare -= c.live
 	}
-	return chosen, segments, more || a.overflow
+	return chosen, segments, (more || a.overflow) && (r.Purge || !tolerable())
 }

@@ -53,6 +53,7 @@ type compactor struct {
 	framer repository.Framer
 	kind   pack.Kind     // of the pack that is being copied
 	copied positions.Set // the records whose chunks were given to the Writer or the framer
+	plain  []byte        // the buffer of decode
 }
 
 func (r *Run) newCompactor(ctx context.Context) *compactor {
@@ -64,7 +65,7 @@ func (c *compactor) finish() error {
 	if err := c.framer.Flush(c.ctx); err != nil {
 		return err
 	}
-	if err := c.Writer.ReadBack(c.ctx); err != nil {
+	if err := c.verifyNewPacks(); err != nil {
 		return err
 	}
 	c.report.Written = c.Writer.Stats().ObjectBytes
@@ -73,6 +74,23 @@ func (c *compactor) finish() error {
 		return err
 	}
 	return c.assign(c.ctx)
+}
+
+// verifyNewPacks makes the Writer's packs durable, and reads back those that an earlier call has not.
+func (c *compactor) verifyNewPacks() error {
+	if _, err := c.Writer.Segment(c.ctx); err != nil {
+		return err
+	}
+	return c.Writer.Packs(c.ctx, func(p index.Pack, _ *pack.Directory) error {
+		if c.readBack[object(p)] {
+			return nil
+		}
+		if err := c.Repository.VerifyPack(c.ctx, p); err != nil {
+			return fmt.Errorf("read back a new pack: %w", err)
+		}
+		c.readBack[object(p)] = true
+		return nil
+	})
 }
 
 // salvage copies the intact live chunks of a damaged or unindexed pack, unless an undamaged pack also has them. This
@@ -163,16 +181,26 @@ func (c *compactor) frame(f markedFrame, stored []byte) (err error) {
 	return nil
 }
 
-// reframe verifies the live chunks of a frame and appends them to the new frame.
-func (c *compactor) reframe(f *pack.Frame, marked []bool, stored []byte) error {
+// decode returns the length uncompressed bytes of a frame. They are valid until the next call.
+func (c *compactor) decode(id chunk.ID, length uint32, stored []byte) ([]byte, error) {
 	dec, err := c.Repository.DecoderFor(c.ctx, stored)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	plain, err := frame.Decode(nil, stored, dec)
-	if err != nil || len(plain) != int(f.Plain) {
-		return fmt.Errorf("%w: frame %s: %d of %d bytes: %w", repository.ErrDamaged, f.ID.Short(), len(plain), f.Plain,
+	c.plain = slices.Grow(c.plain[:0], int(min(length, frame.MaxPlain))+frame.Slack)
+	plain, err := frame.Decode(c.plain, stored, dec)
+	if err != nil || len(plain) != int(length) {
+		return nil, fmt.Errorf("%w: frame %s: %d of %d bytes: %w", repository.ErrDamaged, id.Short(), len(plain), length,
 			cmp.Or(err, frame.ErrCorrupt))
+	}
+	return plain, nil
+}
+
+// reframe verifies the live chunks of a frame and appends them to the new frame.
+func (c *compactor) reframe(f *pack.Frame, marked []bool, stored []byte) error {
+	plain, err := c.decode(f.ID, f.Plain, stored)
+	if err != nil {
+		return err
 	}
 	chunks := chunk.Verified(plain, f.Chunks, marked)
 	for i, ref := range f.Chunks {

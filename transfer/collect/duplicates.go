@@ -23,11 +23,11 @@ func (r *Run) settle(ctx context.Context, sample bool) error {
 	if !sample && len(r.broken) == 0 {
 		return nil
 	}
-	type record struct {
+	type mark struct {
 		at index.Position
 		id chunk.ID
 	}
-	var marked []record
+	var marked []mark
 	live := &r.marks.live
 	return r.scan(ctx, Assigning, live.Touches, func(l listedPack) error {
 		damaged := r.damaged(l.Pack)
@@ -37,7 +37,7 @@ func (r *Run) settle(ctx context.Context, sample bool) error {
 		marked = marked[:0]
 		for at, id := range l.records() {
 			if live.Has(at) {
-				marked = append(marked, record{at, id})
+				marked = append(marked, mark{at, id})
 			}
 		}
 
@@ -69,18 +69,33 @@ func (r *Run) settle(ctx context.Context, sample bool) error {
 	})
 }
 
-// preferred returns a chunk's first record in the newest segment, in a pack that is not damaged if there is one. known is
-// one of its records.
-func (r *Run) preferred(id chunk.ID, known index.Position) (index.Position, error) {
-	best := known
-	var found, intact bool
-	err := r.marks.view.Positions(id, func(at index.Position, p index.Pack) {
-		if !found || !intact && !r.damaged(p) {
-			best, intact = at, !r.damaged(p)
-			found = true
+// record is a copy of a chunk.
+type record struct {
+	at   index.Position
+	pack index.Pack
+}
+
+// better returns the preferred one of two copies: the newer one that is not in a damaged pack, or else best, whose pack
+// may be unset. The epochs decide, because merges change the order of segments.
+func (r *Run) better(best, next record) record {
+	switch {
+	case best.pack == index.Pack{}:
+		return next
+	case r.damaged(best.pack) != r.damaged(next.pack):
+		if r.damaged(best.pack) {
+			return next
 		}
-	})
-	return best, err
+	case next.pack.Epoch > best.pack.Epoch:
+		return next
+	}
+	return best
+}
+
+// preferred returns the preferred record of a chunk. known is one of its records.
+func (r *Run) preferred(id chunk.ID, known index.Position) (index.Position, error) {
+	best := record{at: known}
+	err := r.marks.view.Positions(id, func(at index.Position, p index.Pack) { best = r.better(best, record{at, p}) })
+	return best.at, err
 }
 
 // findCopies finds the dead packs that have an unmarked copy of a live chunk, or of one that explains garbage. Unlike

@@ -11,6 +11,7 @@ import (
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/transfer/collect"
+	"loggia/transfer/frame"
 	"loggia/transfer/intake"
 	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
@@ -35,6 +36,11 @@ type harness struct {
 	purge   bool
 	most    int // Options.MostDead
 	adjust  func(*collect.State)
+
+	space        collect.Space // Options.Defragment
+	current      []string      // names of disks
+	collections  []uint64      // epochs
+	uncompressed bool          // the frames that a run creates
 
 	condemned struct {
 		collect.Condemned
@@ -75,6 +81,15 @@ func (g *harness) state() collect.State {
 		s.Whole = append(s.Whole, collect.Disk{Name: name, Root: d.Root, Table: d.Table})
 	}
 	slices.SortFunc(s.Whole, func(a, b collect.Disk) int { return a.Root.Compare(b.Root) })
+	for _, name := range g.current {
+		s.Current = append(s.Current, collect.Disk{Name: name, Root: g.disks[name].Root, Table: g.disks[name].Table})
+	}
+	if g.space != nil {
+		s.Leases = map[uint64]bool{}
+		for epoch := range g.Epoch + 1 {
+			s.Leases[epoch] = slices.Contains(g.collections, epoch)
+		}
+	}
 	if g.adjust != nil {
 		g.adjust(&s)
 	}
@@ -85,8 +100,13 @@ func (g *harness) state() collect.State {
 func (g *harness) begin() (*collect.Run, *repository.Writer) {
 	g.t.Helper()
 	w := g.Writer(nil)
-	r, err := collect.New(collect.Options{Repository: g.Repo, Writer: w, TempDir: g.t.TempDir(), Encoder: g.Encoder, Compact: g.compact, Accept: g.accept, Purge: g.purge, MostDead: g.most,
-		Reached: func(context.Context) (uint64, error) { return g.Epoch, nil }})
+	g.collections = append(g.collections, w.Epoch())
+	var encoder frame.Compressor
+	if !g.uncompressed {
+		encoder = g.Encoder
+	}
+	r, err := collect.New(collect.Options{Repository: g.Repo, Writer: w, TempDir: g.t.TempDir(), Encoder: encoder, Compact: g.compact, Accept: g.accept, Purge: g.purge, MostDead: g.most,
+		Defragment: g.space, Reached: func(context.Context) (uint64, error) { return g.Epoch, nil }})
 	g.must(err)
 	return r, w
 }

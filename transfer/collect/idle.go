@@ -21,13 +21,14 @@ type Idle struct {
 }
 
 // Idle returns nil unless the run has found neither garbage nor damage, and has nothing to compact. Call it after Condemn.
+// If Report.SpaceWanted is set, the result holds only while the store has less spare space than that.
 func (r *Run) Idle() *Idle {
 	if r.objects == nil || r.report.More || !r.Compact {
 		return nil
 	}
 	garbage := len(r.assigned.dead) + len(r.orphans) + len(r.alien) + len(r.report.Spared)
 	damage := len(r.broken) + len(r.first.Damaged) + len(r.first.Sought)
-	if garbage+damage > 0 || r.report.Compacted > 0 {
+	if garbage+damage > 0 || r.report.Compacted+r.report.Defragmented > 0 || r.report.Obstacle == Unreadable {
 		return nil
 	}
 	return &Idle{r.report, stateDigest(r.first), *r.objects}

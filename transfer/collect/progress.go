@@ -5,13 +5,14 @@ type Phase string
 
 // The phases, in the order in which they first occur. Some of them recur.
 const (
-	Marking    Phase = "Marking"    // counts disks
-	Assigning  Phase = "Assigning"  // counts segments, in up to 6 passes
-	Compacting Phase = "Compacting" // counts segments
-	Listing    Phase = "Listing"    // counts objects; the total is an estimate
-	Verifying  Phase = "Verifying"  // reads other copies of what is to be deleted; counts objects, and then segments
-	Indexing   Phase = "Indexing"   // writes segments; has no count
-	Deleting   Phase = "Deleting"   // counts keys
+	Marking       Phase = "Marking"       // counts disks
+	Assigning     Phase = "Assigning"     // counts segments, in up to 6 passes
+	Defragmenting Phase = "Defragmenting" // counts current disks
+	Compacting    Phase = "Compacting"    // counts segments
+	Listing       Phase = "Listing"       // counts objects; the total is an estimate
+	Verifying     Phase = "Verifying"     // reads other copies of what is to be deleted; counts objects, and then segments
+	Indexing      Phase = "Indexing"      // writes segments; has no count
+	Deleting      Phase = "Deleting"      // counts keys
 )
 
 // Progress describes a running collection.

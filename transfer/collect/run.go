@@ -38,6 +38,9 @@ type Options struct {
 	// which may itself be waiting for space.
 	Elsewhere NodeSource
 
+	// Defragment, if set, makes the run rewrite the scattered parts of State.Current. Without Compact, it only counts them.
+	Defragment Space
+
 	Progress func(Progress) // may be nil; it is called often, and must be fast
 }
 
@@ -60,6 +63,10 @@ type Report struct {
 	// Spared lists up to 64 keys of packs that stay despite their garbage, because they may have the only intact copy of a
 	// live chunk.
 	Spared []string
+
+	Defragmented int64    // stored bytes of the chunks that were rewritten in disk order or, without Compact, would be
+	Obstacle     Obstacle // why scattered data is left
+	SpaceWanted  int64    // with NoSpace: the spare bytes that would have let the run continue
 }
 
 // Condemned is the result of a run, for the caller to commit to the Raft log.
@@ -92,6 +99,11 @@ type Run struct {
 	carried  int64       // stored bytes of dead chunks in the frames that compaction has copied verbatim
 	lent     bool        // the index has a chunk that stays only for sought or doubtful disks
 
+	defragmented int                        // chunks
+	vacated      map[repository.Object]bool // packs from which defragmentation has moved chunks
+	spare        int64                      // bytes that compacting those may write
+	readBack     map[repository.Object]bool // the run's own packs that it has verified
+
 	duplicatesChecked bool
 	written           written
 
@@ -108,7 +120,14 @@ func New(o Options) (*Run, error) {
 	if o.MostDead <= 0 {
 		o.MostDead = maxDead
 	}
-	return &Run{Options: o, walker: newWalker(o.TempDir), verified: idset.New(o.TempDir, 1<<16), broken: map[index.Pack]bool{}}, nil
+	return &Run{
+		Options:  o,
+		walker:   newWalker(o.TempDir),
+		verified: idset.New(o.TempDir, 1<<16),
+		broken:   map[index.Pack]bool{},
+		vacated:  map[repository.Object]bool{},
+		readBack: map[repository.Object]bool{},
+	}, nil
 }
 
 // Close frees memory and files.
@@ -126,7 +145,7 @@ func (r *Run) Close() error {
 // Report returns the counts so far.
 func (r *Run) Report() Report { return r.report }
 
-// Survey marks the live chunks of s, compacts if Options.Compact is set, and lists the store. It returns ErrUnaccounted
+// Survey marks the live chunks of s, defragments and compacts as Options say, and lists the store. It returns ErrUnaccounted
 // if too much garbage is unexplained. Call it once, before the other methods.
 func (r *Run) Survey(ctx context.Context, s State) error {
 	r.first = s
@@ -136,6 +155,11 @@ func (r *Run) Survey(ctx context.Context, s State) error {
 	}
 	if err := r.Renew(ctx, s); err != nil {
 		return err
+	}
+	if r.Defragment != nil {
+		if err := r.defragment(ctx); err != nil {
+			return fmt.Errorf("defragment: %w", err)
+		}
 	}
 	if r.Compact {
 		if err := r.compact(ctx); err != nil {

@@ -45,6 +45,9 @@ type State struct {
 	// Doubtful lists other disks of the domain that have no replica that is known to exist. Their existing chunks are kept,
 	// as far as their trees are here.
 	Doubtful []Disk
+
+	// Current lists the disks of Whole that should be fast to read. The first one that has a chunk decides where it is stored.
+	Current []Disk
 }
 
 // role is why a state names a disk.

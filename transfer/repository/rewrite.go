@@ -48,7 +48,7 @@ func (w *Writer) Rewrite(ctx context.Context, v *View, which []int,
 		return nil, nil, err
 	}
 	all := w.uploadedSegments()
-	for _, i := range which {
+	for _, i := range slices.Sorted(slices.Values(which)) { // lookups then still find the newer copy of a chunk first
 		all = append(all, v.refs[i])
 		remove = append(remove, v.refs[i].ID)
 	}

@@ -50,7 +50,7 @@ func newHarness(t *testing.T) *harness {
 	r := &harness{Repository: controllertest.NewRepository(t)}
 	r.Loop = New(Options{Self: controllertest.Node(1), Region: "b", State: r.Machine, Reports: r,
 		Reads: nodetest.Barrier(nil), Claims: r.Claims(1), Repos: r.Repos, Trees: r, Catalogs: cataloger.New(cataloger.Options{}), Pool: r.Packs, Encoder: r.Encoder,
-		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Clock: nodetest.Clock(r.Clock), Log: slog.New(slog.DiscardHandler)})
+		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Defragment: true, Clock: nodetest.Clock(r.Clock), Log: slog.New(slog.DiscardHandler)})
 	return r
 }
 

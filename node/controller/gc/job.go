@@ -44,6 +44,8 @@ type job struct {
 	// kept is the report of a sweep that left objects in the store. It is committed when the lease is released, because
 	// on older cluster versions the command that ends the sweep cannot carry it.
 	kept *gallery.Collection
+	// refused is why the store may not be defragmented now. It is known only once a run has found scattered data.
+	refused gallery.DefragmentObstacle
 
 	progress *schedule.Progress
 }
@@ -116,13 +118,14 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 
 	j.fill(report, counted)
 	if err != nil {
+		report.Defragmented = 0 // the new packs are not in the index
 		report.State, report.Reason = gallery.CollectionStopped, reason(err)
 		report.Message = gallery.ErrorText(j.explain(err))
 		return report, err
 	}
 
 	j.log.Info("collected", "condemned", condemned, "objects", report.Objects, "bytes", report.Bytes, "live", report.Live,
-		"garbage", report.GarbageBytes, "compacted", report.Compacted, "more", counted.More,
+		"garbage", report.GarbageBytes, "compacted", report.Compacted, "defragmented", report.Defragmented, "more", counted.More,
 		"took", j.o.Clock.Now().Sub(started).Round(time.Millisecond))
 	if condemned {
 		return nil, nil
@@ -147,6 +150,10 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 	counted, condemned, err := j.condemn(ctx, report, repacking)
 	if errors.Is(err, blobstore.ErrFull) && !j.purging() {
 		j.log.Warn("the store is full: collecting without repacking, using its reserved space")
+		j.refused = gallery.DefragmentNoSpace
+		if counted.Defragmented > 0 {
+			j.fullAt[j.key.Store] = j.o.Clock.Now()
+		}
 		counted, condemned, err = j.condemn(reserve.WithFloorAccess(ctx), report, metadataOnly)
 	}
 	if errors.Is(err, blobstore.ErrFull) && !j.purging() && raftclient.ClusterVersion(j.o.State) >= feature.InlineDeletionList {
@@ -194,6 +201,9 @@ func (j *job) fill(to *gallery.Collection, r collect.Report) {
 	to.Unaccounted = r.Unaccounted
 	to.Compacted = r.Compacted
 	to.Written = r.Written
+	if raftclient.ClusterVersion(j.o.State) >= feature.Defragmentation {
+		to.Defragmented, to.Obstacle = r.Defragmented, j.obstacle(r)
+	}
 }
 
 // sparedText returns a message that lists the packs that could not be deleted. It is truncated to fit into a report.
@@ -234,7 +244,11 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 		}
 	}
 	delete(j.idle, j.key)
-	r, end, err := j.newRun(ctx, collect.Options{Compact: m == repacking && !dry, Accept: open && j.request.Accept, Purge: j.purging()})
+	o := collect.Options{Compact: m == repacking && !dry, Accept: open && j.request.Accept, Purge: j.purging()}
+	if m == repacking {
+		o.Defragment = j
+	}
+	r, end, err := j.newRun(ctx, o)
 	if err != nil {
 		return counted, false, err
 	}
@@ -262,6 +276,9 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 func (j *job) skip(ctx context.Context, report *gallery.Collection) (counted collect.Report, skipped bool, err error) {
 	idle := j.idle[j.key]
 	if idle == nil {
+		return counted, false, nil
+	}
+	if wanted := idle.Report.SpaceWanted; wanted > 0 && j.SpareBytes(ctx) >= wanted {
 		return counted, false, nil
 	}
 	j.showProgress(collect.Progress{Phase: collect.Listing})

@@ -37,6 +37,8 @@ type Options struct {
 	Rates    limit.Rates
 	Clock    steady.Source
 	Log      *slog.Logger
+
+	Defragment bool // rewrite the scattered parts of current versions
 }
 
 // Loop runs this node's share of the region's garbage collection.
@@ -45,11 +47,14 @@ type Loop struct {
 	o    Options
 	pace schedule.Pace
 	idle map[gallery.RepositoryKey]*collect.Idle // from the last runs that found nothing to do; jobs run one at a time
+
+	fullAt map[gallery.StoreID]time.Time // when a store last refused the writes of a run that defragmented
 }
 
 func New(o Options) *Loop {
 	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
 	l.idle = map[gallery.RepositoryKey]*collect.Idle{}
+	l.fullAt = map[gallery.StoreID]time.Time{}
 	l.Loop = schedule.New(schedule.Options{
 		Region: o.Region,
 		State:  o.State,

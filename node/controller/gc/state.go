@@ -13,12 +13,13 @@ import (
 	"loggia/transfer/collect"
 )
 
-// state returns the collector's input for the job's repository. It differs from the result of State in three ways:
+// state returns the collector's input for the job's repository. It differs from the result of State in these ways:
 //
 //   - A damaged replica need not have all its chunks. Those that it has are kept.
 //   - A soft-deleted disk from before a recovery need not be readable at all, since it may have been purged after the
 //     backup. Whatever is left of it is kept.
 //   - Chunks that may be needed to repair the disks of other repositories are kept too; see foreignDisks.
+//   - It names the current disks, if the run defragments.
 func (j *job) state() collect.State {
 	v := j.o.State.View()
 	s := State(v, j.key)
@@ -40,6 +41,9 @@ func (j *job) state() collect.State {
 		}
 		return to != nil
 	})
+	if j.defragmentationOff() == "" {
+		s.Current = currentDisks(v, j.key, j.o.Region, s.Whole)
+	}
 	return s
 }
 

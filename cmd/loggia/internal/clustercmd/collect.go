@@ -37,7 +37,8 @@ func collectCommand(env *cli.Env) *cobra.Command {
 		Args:    cobra.NoArgs,
 		Long: `Run garbage collection (GC) on a region's stores and wait for it. Unreferenced data is marked for deletion
 and deleted after the grace period (collection.grace). Packs that are mostly in use may keep some
-unreferenced data unless you pass --purge.
+unreferenced data unless you pass --purge. A run also rewrites the scattered parts of the versions that
+latest and the channels name, so that they read fast (collection.defragment).
 
 The command fails if a run aborts, or if --purge must leave a pack that a damaged version needs.
 "loggia operator gc status" shows the reason.`,
@@ -45,7 +46,7 @@ The command fails if a run aborts, or if --purge must leave a pack that a damage
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region to run garbage collection in")
 	f.StringVar(&r.Store, "store", "", "only this store (default: all)")
-	f.BoolVar(&r.DryRun, "dry-run", false, "report the amount of garbage without deleting it")
+	f.BoolVar(&r.DryRun, "dry-run", false, "report the amount of garbage and of scattered data without changing anything")
 	f.BoolVar(&r.Accept, "accept-unexplained", false,
 		"also delete garbage that no deletion, expired claim or compaction accounts for, and versions that await a takeover")
 	f.BoolVar(&r.Purge, "purge", false, "repack every pack that contains unreferenced data (slower, more writes)")
@@ -240,9 +241,36 @@ func countCells(x v1.Collection) []string {
 	return cells
 }
 
+var obstacleTexts = map[gallery.DefragmentObstacle]string{
+	gallery.DefragmentDisabled:     "collection.defragment is off",
+	gallery.DefragmentUpgrading:    "off until all nodes are upgraded",
+	gallery.DefragmentPurge:        "not in a purge",
+	gallery.DefragmentKeepsDeleted: "off: the bucket keeps deleted objects",
+	gallery.DefragmentNoSpace:      "too little free space",
+	gallery.DefragmentPostponed:    "postponed after a failure",
+	gallery.DefragmentNoKey:        "the data key is unavailable",
+	gallery.DefragmentUnreadable:   "some data is unreadable",
+	gallery.DefragmentRunLimit:     "the next run continues",
+}
+
+// defragmentedCell says how much the last run has rewritten in disk order, and why not more.
+func defragmentedCell(x v1.Collection) string {
+	if x.State == "Never" || x.State == string(gallery.CollectionStopped) {
+		return "-"
+	}
+	cell := printable.Size(x.Defragmented)
+	if x.State == string(gallery.CollectionDryRun) && x.Defragmented > 0 {
+		cell += " due"
+	}
+	if x.DefragmentObstacle != "" {
+		cell += " (" + cmp.Or(obstacleTexts[gallery.DefragmentObstacle(x.DefragmentObstacle)], x.DefragmentObstacle) + ")"
+	}
+	return cell
+}
+
 func collectionTable(all v1.Collections) output.Table {
 	t := output.Table{Head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE",
-		"GARBAGE", "COMPACTED", "REASON", "ENCRYPTION SET"}}
+		"GARBAGE", "COMPACTED", "REASON", "ENCRYPTION SET", "DEFRAGMENTED"}}
 	for _, x := range all.Value {
 		state := x.State
 		why := "-"
@@ -270,11 +298,11 @@ func collectionTable(all v1.Collections) output.Table {
 			last = printable.Time(x.Ended)
 		}
 		repository := []string{x.Region, x.Store, fmt.Sprint(x.Slot), shortDomain(x.Domain), state, last}
-		t.Add(slices.Concat(repository, countCells(x), []string{why, setLabel(x)})...)
+		t.Add(slices.Concat(repository, countCells(x), []string{why, setLabel(x), defragmentedCell(x)})...)
 	}
 
 	if all.Off {
-		t.Add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator gc on", "")
+		t.Add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator gc on", "", "")
 	}
 	return t
 }

@@ -74,6 +74,21 @@ func TestCollectionTableTellsRepositoriesApart(t *testing.T) {
 	}
 }
 
+func TestCollectionTableExplainsDefragmentation(t *testing.T) {
+	for x, want := range map[v1.Collection]string{
+		{State: "Never"}:                                    "-",
+		{State: "Done", Defragmented: 2}:                    "2 B",
+		{State: "DryRun", Defragmented: 2}:                  "2 B due",
+		{State: "Done", DefragmentObstacle: "KeepsDeleted"}: "0 B (off: the bucket keeps deleted objects)",
+		{State: "Done", DefragmentObstacle: "Future"}:       "0 B (Future)",
+	} {
+		table := collectionTable(v1.Collections{Value: []v1.Collection{x}})
+		if got := table.Rows[0][slices.Index(table.Head, "DEFRAGMENTED")]; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestCollectionTableShowsOnlyWhatWasMeasured(t *testing.T) {
 	for x, want := range map[v1.Collection]string{
 		{State: "Never"}:                       "Never -",

@@ -1,0 +1,133 @@
+package gc
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/node/raftclient"
+	"loggia/transfer/collect"
+)
+
+// fullStorePause is how long a node does not defragment in a store that has refused a collection's writes. Such a store
+// has a limit that it does not report, so each attempt would fill it again.
+const fullStorePause = 7 * 24 * time.Hour
+
+// defragmentationOff returns why this run does not look for scattered data, or "".
+func (j *job) defragmentationOff() gallery.DefragmentObstacle {
+	switch {
+	case raftclient.ClusterVersion(j.o.State) < feature.Defragmentation: // older collectors may keep the old copies instead
+		return gallery.DefragmentUpgrading
+	case !j.o.Defragment:
+		return gallery.DefragmentDisabled
+	case j.purging():
+		return gallery.DefragmentPurge
+	}
+	return ""
+}
+
+// SpareBytes implements collect.Space. It leaves half of the store's free space to publishes and replications.
+func (j *job) SpareBytes(ctx context.Context) int64 {
+	j.refused = j.refusal(ctx)
+	if j.refused != "" {
+		return 0
+	}
+	capacity := j.o.Repos.PollCapacity(ctx, j.key.Store)
+	if capacity.Total == 0 {
+		return math.MaxInt64
+	}
+	return capacity.Usable() / 2
+}
+
+// refusal returns why nothing may be rewritten in the repository now, or "".
+func (j *job) refusal(ctx context.Context) gallery.DefragmentObstacle {
+	if at, ok := j.fullAt[j.key.Store]; ok && j.o.Clock.Now().Sub(at) < fullStorePause {
+		return gallery.DefragmentNoSpace
+	}
+	if last := j.o.State.View().Repository(j.key).Last; last != nil && last.State == gallery.CollectionStopped {
+		return gallery.DefragmentPostponed // deleting comes first, and the store may refuse it
+	}
+	switch keeps, err := j.o.Repos.KeepsDeleted(ctx, j.key.Store); {
+	case err != nil:
+		j.log.Warn("not defragmenting: cannot read the bucket's settings", "error", err)
+		return gallery.DefragmentPostponed
+	case keeps:
+		return gallery.DefragmentKeepsDeleted
+	}
+	if _, err := j.repo.DataKey(ctx); err != nil {
+		return gallery.DefragmentNoKey
+	}
+	return ""
+}
+
+// obstacle returns why a run has left scattered data as it is, or has not looked for any.
+func (j *job) obstacle(r collect.Report) gallery.DefragmentObstacle {
+	found := map[collect.Obstacle]gallery.DefragmentObstacle{
+		collect.NoSpace:    gallery.DefragmentNoSpace,
+		collect.RunLimit:   gallery.DefragmentRunLimit,
+		collect.Unreadable: gallery.DefragmentUnreadable,
+	}
+	return cmp.Or(j.defragmentationOff(), j.refused, found[r.Obstacle])
+}
+
+// currentDisks returns those of the complete replicas that "latest" or a channel names in a region. The oldest image comes
+// first, since others may be built on it, and each image's highest version. A new version thus changes only the order
+// within its image.
+func currentDisks(v *state.View, k gallery.RepositoryKey, region gallery.RegionName, whole []collect.Disk) []collect.Disk {
+	byName := make(map[string]collect.Disk, len(whole))
+	for _, d := range whole {
+		byName[d.Name] = d
+	}
+	disks := map[gallery.DiskID]collect.Disk{}
+	seen := map[gallery.ImageRef]bool{}
+	var images []*gallery.Image
+	for _, r := range v.ReplicasOfStore(k.Store) {
+		d, ok := byName[r.Key.String()]
+		if !ok {
+			continue
+		}
+		disks[r.Key.Disk] = d
+		for _, version := range v.VersionsOfDisk(r.Key.Disk) {
+			if image := v.Image(version.Ref.ImageRef); image != nil && !seen[image.Ref] {
+				seen[image.Ref] = true
+				images = append(images, image)
+			}
+		}
+	}
+	slices.SortFunc(images, func(a, b *gallery.Image) int {
+		return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Ref.String(), b.Ref.String()))
+	})
+
+	var current []collect.Disk
+	for _, image := range images {
+		for _, version := range currentVersions(v, image.Ref, region) {
+			for _, of := range version.Disks {
+				if d, ok := disks[of.Disk]; ok {
+					current = append(current, d)
+					delete(disks, of.Disk)
+				}
+			}
+		}
+	}
+	return current
+}
+
+// currentVersions returns what an image's aliases resolve to in a region, highest first.
+func currentVersions(v *state.View, image gallery.ImageRef, region gallery.RegionName) (versions []*gallery.ImageVersion) {
+	selectors := []gallery.Selector{{}}
+	for _, c := range v.Channels(image) {
+		selectors = append(selectors, gallery.Selector{Channel: c.Name})
+	}
+	for _, s := range selectors {
+		if version, err := v.Resolve(image, s, region, state.Owner); err == nil {
+			versions = append(versions, version)
+		}
+	}
+	slices.SortFunc(versions, func(a, b *gallery.ImageVersion) int { return b.Ref.Version.Compare(a.Ref.Version) })
+	return versions
+}
