@@ -101,7 +101,7 @@ func steal(t *testing.T, s *servers, region, backup string) loot {
 }
 
 // checkUseless tries each secret against a cluster that has the regions a and b at their old addresses.
-func (l loot) checkUseless(t *testing.T, s *servers) {
+func (l loot) checkUseless(t *testing.T, s *servers, downloadsHeld bool) {
 	t.Helper()
 	for name, token := range l.tokens {
 		t.Log("trying the", name)
@@ -109,7 +109,7 @@ func (l loot) checkUseless(t *testing.T, s *servers) {
 		s.with("LOGGIA_TOKEN="+token).fails(t, 4, nil, "gallery", "create", "thief")
 	}
 	for name, url := range l.urls {
-		if got := s.sendRequest(t, "GET", url, "", nil); got.status/100 != 4 {
+		if got := s.sendRequest(t, "GET", url, "", nil); got.status/100 != 4 && !(downloadsHeld && got.status == 503) {
 			t.Errorf("the %s responds with %d", name, got.status)
 		}
 	}
@@ -221,7 +221,7 @@ func followStolenPage(t *testing.T, way, releasedAgent string) {
 		s.begin(region)
 		s.ready(t, region)
 	}
-	thief.checkUseless(t, s) // the clients still trust the old CA
+	thief.checkUseless(t, s, way == "restore") // the clients still trust the old CA
 
 	// Steps 6 to 9
 	within(t, 3*time.Minute, "the agents to learn the new CA", func() error {
@@ -236,6 +236,7 @@ func followStolenPage(t *testing.T, way, releasedAgent string) {
 	}
 	s.vars["LOGGIA_CACERT"] = filepath.Join(page.dir, "new.crt")
 	s.user = operator.with("LOGGIA_CACERT=" + s.vars["LOGGIA_CACERT"])
+	page.run(s.user, "c", page.take("openssl"))
 	page.run(s.user, "a", page.take("encryption-set rotate"))
 	wantTexts(t, page.run(s.user, "a", page.take("--since")), "roleAssignments/write", "tokens/write", "hosts/write", "backup")
 	wantTexts(t, page.run(s.user, "a", page.take("principal list")), "alice", "host-b", "private")
@@ -265,7 +266,7 @@ func followStolenPage(t *testing.T, way, releasedAgent string) {
 		}
 		return nil
 	})
-	thief.checkUseless(t, s)
+	thief.checkUseless(t, s, false)
 	for _, region := range s.regions {
 		s.daemons[region].kill(t)
 	}
