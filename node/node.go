@@ -125,6 +125,8 @@ type World struct {
 	Now     func() time.Time // the system clock, which cluster time follows and peers compare with theirs
 	// IndexRuns gives even the smallest index a lookup table, so that a simulation reaches it with little data.
 	IndexRuns bool
+	// SplitCommits makes even the smallest disk commit its segments in several commands.
+	SplitCommits bool
 
 	budget *budget.Budget // nil leaves out the machine's load and its limit on open files
 }

@@ -150,13 +150,14 @@ func (r *regional) buildStores() error {
 
 	r.damage = stores.NewDamageQueue(n.machine, n.proposer, n.clock, n.logger("stores"))
 	r.repos = stores.NewRepositoryCache(stores.CacheOptions{
-		Damage:     r.damage,
-		Keys:       r.keys,
-		Cache:      cache,
-		AlwaysRuns: n.world.IndexRuns,
-		State:      n.machine,
-		Pool:       r.memory.reads,
-		Decoder:    r.memory.decoder,
+		Damage:       r.damage,
+		Keys:         r.keys,
+		Cache:        cache,
+		AlwaysRuns:   n.world.IndexRuns,
+		SplitCommits: n.world.SplitCommits,
+		State:        n.machine,
+		Pool:         r.memory.reads,
+		Decoder:      r.memory.decoder,
 	})
 	n.life.onStop("stores", func(context.Context) error { return r.repos.Close() })
 

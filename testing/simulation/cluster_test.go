@@ -65,7 +65,7 @@ type machine struct {
 	host   *simnet.Host
 	skew   time.Duration // clock skew, applied at the next start
 
-	indexRuns bool // see node.World
+	indexRuns, splitCommits bool // see node.World
 }
 
 const (
@@ -185,6 +185,7 @@ func (c *cluster) tryStart(m *machine) error {
 			return host.Listen(port)
 		}}}
 	w.IndexRuns = m.indexRuns
+	w.SplitCommits = m.splitCommits
 	skew := m.skew
 	w.Now = func() time.Time { return time.Now().Add(skew) }
 	if m.Node, err = node.StartIn(c.t.Context(), w, m.conf, "simulated", slog.New(slog.NewTextHandler(m.log, nil))); err != nil {
