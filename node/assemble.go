@@ -37,6 +37,7 @@ type parts struct {
 	backupSource recovery.BackupSource
 	arm          azure.Options // shared by the API and the deployer, which have one memory budget for templates
 	backups      *backup.Scheduler
+	exposure     *backup.Exposure
 }
 
 // assemble builds and starts all components that depend on Raft, the node's listener and gossip.
@@ -143,6 +144,16 @@ func (n *Node) newParts() (_ *parts, err error) {
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
 	n.reader = p.region.reader
 	n.meterStores(p)
+	p.backupSource = recovery.BackupSource{
+		Machine:  n.machine,
+		Activity: n.activity,
+		Reads:    n.reads,
+		Secrets:  recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip},
+	}
+	if p.backups, err = n.newBackups(p); err != nil {
+		return p, err
+	}
+	p.exposure = backup.NewExposure(p.backups)
 	n.monitor = n.newMonitor(p)
 	p.board = status.New(status.Options{
 		Self:      n.id.Node,
@@ -164,12 +175,6 @@ func (n *Node) newParts() (_ *parts, err error) {
 
 		MakesBackups: n.config.Backups.Enabled(),
 	})
-	p.backupSource = recovery.BackupSource{
-		Machine:  n.machine,
-		Activity: n.activity,
-		Reads:    n.reads,
-		Secrets:  recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip},
-	}
 	p.arm = azure.Options{
 		TemplateMemory: azure.NewTemplateMemory(n.limits),
 		TemplateBodies: n.limits.TemplateBodies,
@@ -179,8 +184,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Clock:          steady.System{},
 		Record:         n.recordActivity,
 	}
-	p.backups, err = n.newBackups(p)
-	return p, err
+	return p, nil
 }
 
 func (n *Node) defaultSubscription() gallery.SubscriptionID {

@@ -54,10 +54,11 @@ func (n *Node) controllers(p *parts) map[string]func(context.Context) error {
 		Log:     n.logger("mirrors"),
 	}
 	return map[string]func(context.Context) error{
-		"backups":      n.afterBootstrap(p.backups.Run),
-		"feed digests": n.afterBootstrap(feedDigests.Run),
-		"mirrors":      n.afterBootstrap(mirrorChecks.Run),
-		"upkeep":       func(ctx context.Context) error { return n.lead(ctx, p) },
+		"backups":         n.afterBootstrap(p.backups.Run),
+		"backup exposure": n.afterBootstrap(p.exposure.Run),
+		"feed digests":    n.afterBootstrap(feedDigests.Run),
+		"mirrors":         n.afterBootstrap(mirrorChecks.Run),
+		"upkeep":          func(ctx context.Context) error { return n.lead(ctx, p) },
 	}
 }
 

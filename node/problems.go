@@ -32,6 +32,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			&n.files,
 			&n.dispute,
 			heldState{n},
+			p.exposure,
 			p.region.manager,
 			stores.IndexHealth{Self: n.id.Node, Region: n.id.Region, State: n.machine, Repos: p.region.repos},
 			p.region.uploads,

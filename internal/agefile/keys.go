@@ -62,7 +62,8 @@ func parseRecipient(text string) (key age.Recipient, err error) {
 	case strings.HasPrefix(text, publicPrefix):
 		key, err = age.ParseX25519Recipient(text)
 	default:
-		return nil, fmt.Errorf("%.20q: must be a public key that starts with age1, not a path or an SSH key; create one with age-keygen", text)
+		return nil, fmt.Errorf("%.20q: must be a public key that starts with age1, not a path or an SSH key; "+
+			"create one with age-keygen", text)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%.70q: is incomplete, mistyped or for an age plugin; copy one key that age-keygen -y KEYFILE prints", text)
@@ -80,7 +81,8 @@ func (r Recipients) Fingerprint() string { return r.fingerprint }
 func KeyLines(text []byte) (lines []string) {
 	for line := range strings.Lines(string(text)) {
 		line, _, _ = strings.Cut(line, "#")
-		if line = textinput.Trim(line); line != "" {
+		line = textinput.Trim(line)
+		if line != "" {
 			lines = append(lines, line)
 		}
 	}
@@ -101,7 +103,8 @@ func ParseIdentities(text []byte) (identities []Identity, _ error) {
 		}
 		keys, err := age.ParseIdentities(strings.NewReader(line))
 		if err != nil {
-			return nil, fmt.Errorf("key %d is mistyped or of another kind; each line must be a # comment or a whole key that starts with %s",
+			return nil, fmt.Errorf("key %d is mistyped or of another kind; "+
+				"each line must be a # comment or a whole key that starts with %s",
 				i+1, secretPrefix)
 		}
 		identities = append(identities, Identity{keys[0]})

@@ -83,7 +83,22 @@ func Open(r io.Reader, identities ...Identity) (content io.Reader, encrypted boo
 		return nil, true, ErrWrongIdentity
 	}
 	if err != nil {
-		return nil, true, fmt.Errorf("the encrypted file is damaged or unreadable: %w", err)
+		return nil, true, damaged(err)
 	}
-	return content, true, nil
+	return explainedReader{content}, true, nil
+}
+
+// explainedReader says what age's errors mean.
+type explainedReader struct{ io.Reader }
+
+func (r explainedReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if err != nil && err != io.EOF {
+		err = damaged(err)
+	}
+	return n, err
+}
+
+func damaged(cause error) error {
+	return fmt.Errorf("the encrypted file is damaged or unreadable: %w", cause)
 }

@@ -170,6 +170,13 @@ var (
 		Alert:    "LoggiaBackupOverdue",
 		Follows:  []*Kind{NodeDown, BackupFailed},
 	})
+	BackupExposed = register(Kind{
+		Code:     "backup-exposed",
+		Check:    "backup",
+		Severity: warning,
+		Meaning:  "Unencrypted backups are in a store's bucket or directory",
+		Runbook:  "operations/recovery.md#backups-inside-a-store",
+	})
 )
 
 // The problems of stores and of the data in them.

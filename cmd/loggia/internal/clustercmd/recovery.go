@@ -3,141 +3,24 @@ package clustercmd
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"loggia/api/client"
 	"loggia/cluster/port"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/rescuecmd"
 	"loggia/cmd/loggia/internal/servercmd"
-	"loggia/fsm/state"
-	"loggia/internal/atomicfile"
 	"loggia/internal/clierr"
-	"loggia/internal/hostfs"
 	"loggia/internal/printable"
 	"loggia/node"
 	"loggia/node/member"
 	"loggia/node/recovery"
 )
-
-func backupCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "backup FILE",
-		Short: "Back up the cluster state to a file",
-		Args:  cobra.ExactArgs(1),
-		Long: `Back up the cluster state: galleries, images, versions, replica locations, roles and tokens. Image data
-stays in the stores. If all nodes are lost, "loggia operator restore" rebuilds the cluster from both.
-
-The file contains the cluster's secrets. Protect it like a node's data directory.
-The backup is verified before it replaces an existing file. FILE may be - for standard output; the backup
-is then complete only if the exit code is 0.`,
-		PreRunE: func(_ *cobra.Command, args []string) error {
-			if args[0] == imagefile.Stdio && output.IsTerminal(env.UI.Out) {
-				return clierr.Usagef("standard output is a terminal; redirect it, and omit -t from kubectl exec or podman exec")
-			}
-			return input.CheckParentDirectory(args[0])
-		},
-		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
-			var summary state.Summary
-			name := args[0]
-			write := func(w io.Writer) error {
-				board := progress.NewTransient(env.UI.Err)
-				defer board.Close()
-				board.Set(progress.Bar{Name: "backup", Since: time.Now()})
-				from, err := cl.Backup(cmd.Context())
-				if err != nil {
-					return err
-				}
-				defer from.Close()
-				summary, err = recovery.InspectBackup(io.TeeReader(board.Reader("backup", from, 0), w))
-				return err
-			}
-			if name == imagefile.Stdio {
-				env.UI.ProtectOutput()
-				name, err = "standard output", write(env.UI.Out)
-			} else {
-				err = atomicfile.WriteFunc(name, 0o600, write)
-			}
-			if err != nil {
-				return err
-			}
-			if err := hostfs.CheckPrivate(args[0]); err != nil && args[0] != imagefile.Stdio {
-				env.UI.Warnf("the backup holds the cluster's secrets, and %v", err)
-			}
-			fmt.Fprintf(env.UI.Err, "%s: %s, last write %s\n", name, printable.Count(summary.Versions, "version"),
-				printable.Time(summary.Time))
-			return nil
-		}),
-	}
-}
-
-// openBackup opens a file or standard input, and returns its name for messages.
-func openBackup(cmd *cobra.Command, path string) (io.ReadCloser, string, error) {
-	if path != imagefile.Stdio {
-		f, err := os.Open(path)
-		return f, path, err
-	}
-	if output.IsTerminal(cmd.InOrStdin()) {
-		return nil, "", clierr.Usagef("standard input is a terminal; redirect a backup to it, and omit -t from kubectl exec or podman run")
-	}
-	return io.NopCloser(cmd.InOrStdin()), "from standard input", nil
-}
-
-// fileSize returns the size of an open file, or 0 for a stream.
-func fileSize(r io.Reader) int64 {
-	f, ok := r.(*os.File)
-	if !ok {
-		return 0
-	}
-	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() {
-		return 0
-	}
-	return info.Size()
-}
-
-func verifyBackupCommand(ui *output.Printer) *cobra.Command {
-	return &cobra.Command{
-		Use:   "verify-backup FILE",
-		Short: "Check that this release can restore a backup",
-		Args:  cobra.ExactArgs(1),
-		Long: `Verify a backup's checksums, load its state into memory, and open the CA key with its secret. The command
-writes nothing, needs no cluster and does not read the stores. FILE may be - for standard input.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			from, name, err := openBackup(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			defer from.Close()
-
-			board := progress.NewTransient(ui.Err)
-			s, err := recovery.VerifyBackup(board.Reader("verify", from, fileSize(from)))
-			board.Close()
-			if err != nil {
-				return fmt.Errorf("verify %s: %w; check another backup, or make one with `loggia operator backup`", name, err)
-			}
-
-			t := output.Table{Head: []string{"CLUSTER", "INDEX", "VERSIONS", "LAST WRITE"}}
-			t.Add(string(s.Cluster.ID), fmt.Sprint(s.Index), fmt.Sprint(s.Versions), printable.Time(s.Time))
-			return ui.Print(struct {
-				Cluster  string    `json:"cluster"`
-				Index    uint64    `json:"index"`
-				Versions uint64    `json:"versions"`
-				Written  time.Time `json:"written"`
-			}{string(s.Cluster.ID), s.Index, s.Versions, s.Time}, t)
-		},
-	}
-}
 
 func restoreCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
@@ -154,6 +37,7 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 After a theft, --new-secrets replaces the cluster secret and all keys; see "loggia help stolen".`,
 	}
 	options := servercmd.NodeFlags(cmd)
+	addIdentityFlag(cmd)
 	hold := addHoldDownloadsFlag(cmd)
 	newSecrets := addNewSecretsFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -161,7 +45,7 @@ After a theft, --new-secrets replaces the cluster secret and all keys; see "logg
 		if err != nil {
 			return clierr.Usage(err)
 		}
-		from, name, err := openBackup(cmd, args[0])
+		from, name, err := openBackup(env.UI, cmd, args[0])
 		if err != nil {
 			return err
 		}
@@ -171,7 +55,7 @@ After a theft, --new-secrets replaces the cluster secret and all keys; see "logg
 			board.Close()
 			printEnded(env.UI, r)
 		}}
-		r, err := node.RestoreWith(o, env.Version, board.Reader("restore", from, fileSize(from)), slog.New(slog.DiscardHandler), with)
+		r, err := node.RestoreWith(o, env.Version, board.Reader("restore", from, from.size), slog.New(slog.DiscardHandler), with)
 		board.Close()
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", name, err)
