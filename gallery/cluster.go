@@ -122,6 +122,9 @@ type AccessToken struct {
 	// Owner is the principal that the token acts as. If it is empty, the token acts as the operator, who has all
 	// rights.
 	Owner PrincipalID `cbor:"7,keyasint,omitempty" since:"2"`
+	// Node and Region are set if the token was written to, or issued from, the data directory of a node.
+	Node   NodeID     `cbor:"8,keyasint,omitempty" since:"18"`
+	Region RegionName `cbor:"9,keyasint,omitempty" since:"18"`
 }
 
 // Expired reports whether the token has expired at now.
@@ -132,18 +135,6 @@ func (t *AccessToken) Expired(now time.Time) bool {
 // ExpiredTokenHistory is how long an expired access or join token is kept in the cluster state, so that lists and error
 // messages can say why it no longer works.
 const ExpiredTokenHistory = 30 * 24 * time.Hour
-
-// JoinToken lets nodes of one region join. Only the hash of its secret is kept.
-type JoinToken struct {
-	ID      TokenID       `cbor:"1,keyasint"`
-	Hash    digest.Digest `cbor:"2,keyasint,omitzero"` // SHA-256 of the secret
-	Region  RegionName    `cbor:"3,keyasint"`
-	Zone    string        `cbor:"4,keyasint,omitempty"`
-	Seat    Seat          `cbor:"5,keyasint"`
-	Created time.Time     `cbor:"6,keyasint,omitzero"`
-	Expires time.Time     `cbor:"7,keyasint,omitzero"`
-	Uses    int           `cbor:"8,keyasint"` // how many nodes may still join with it
-}
 
 // ClusterKeys holds the cluster's CA and gossip key, together with the next or previous keys that nodes also accept
 // during a rotation.

@@ -215,6 +215,9 @@ func (n *Node) firstToken(propose func(command.Command) error) error {
 		return err
 	}
 	token := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin", Principal: "admin"}
+	if n.clusterVersion() >= feature.TokenOrigins {
+		token.Node, token.Region = n.id.Node, n.id.Region
+	}
 	err := propose(&command.AccessTokenPut{Token: token})
 	if err == nil {
 		n.log.Info("cluster bootstrapped", "cluster", n.id.Cluster, "token", n.dir.TokenFile())

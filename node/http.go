@@ -79,7 +79,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Disks:         p.files,
 	})
 
-	join := &member.JoinHandler{Identity: n.id, State: n.machine, Writer: n.proposer, Log: n.log}
+	join := &member.JoinHandler{Identity: n.id, State: n.machine, Writer: n.proposer, Tokens: p.services.Cluster, Log: n.log}
 	rotation := &member.Rotation{
 		Identity:    n.id,
 		Credentials: n.credentials,

@@ -66,6 +66,33 @@ func (c *Client) JoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinT
 	return out, c.do(ctx, call{method: post, path: "/v1/join-tokens", in: r, out: &out})
 }
 
+// JoinTokens lists the join tokens of nodes that are neither used nor expired, oldest first and without their text.
+func (c *Client) JoinTokens(ctx context.Context) ([]v1.JoinToken, error) {
+	list, err := fetch[v1.List[v1.JoinToken]](ctx, c, "/v1/join-tokens", nil)
+	return list.Value, err
+}
+
+// RevokeJoinToken deletes a join token of nodes.
+func (c *Client) RevokeJoinToken(ctx context.Context, id string) error {
+	return c.do(ctx, call{method: remove, path: escape("v1", "join-tokens", id)})
+}
+
+// NodeTokens lists the valid operator tokens that were written to, or issued from, the data directory of a node, or those
+// of a region. One of the two names must be empty. The client needs an operator token.
+func (c *Client) NodeTokens(ctx context.Context, node, region string) ([]v1.NodeToken, error) {
+	query := url.Values{"node": {node}}
+	if region != "" {
+		query = url.Values{"region": {region}}
+	}
+	list, err := fetch[v1.List[v1.NodeToken]](ctx, c, "/v1/node-tokens", query)
+	return list.Value, err
+}
+
+// TokenDependents returns what stops working when an access token is deleted.
+func (c *Client) TokenDependents(ctx context.Context, id string) (v1.TokenDependents, error) {
+	return fetch[v1.TokenDependents](ctx, c, escape("v1", "tokens", id, "dependents"), nil)
+}
+
 // Tokens lists the access tokens, without their secrets.
 func (c *Client) Tokens(ctx context.Context) (v1.List[v1.Token], error) {
 	return fetch[v1.List[v1.Token]](ctx, c, "/v1/tokens", nil)

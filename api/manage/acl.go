@@ -403,5 +403,13 @@ func showSecret(s gallery.Secret) v1.Secret {
 }
 
 func showToken(t gallery.AccessToken) v1.Token {
-	return v1.Token{ID: string(t.ID), Name: t.Name, Principal: string(t.Owner), Created: t.Created, Expires: t.Expires}
+	return v1.Token{
+		ID:        string(t.ID),
+		Name:      t.Name,
+		Principal: string(t.Owner),
+		Created:   t.Created,
+		Expires:   t.Expires,
+		Node:      string(t.Node),
+		Region:    string(t.Region),
+	}
 }

@@ -48,9 +48,17 @@ func (h *Handler) RemoveMember(r *http.Request) error {
 }
 
 func (h *Handler) CreateJoinToken(r *http.Request, in v1.JoinTokenRequest) (v1.JoinToken, error) {
-	row, text, err := h.s.Cluster.CreateJoinToken(r.Context(),
+	return h.s.Cluster.CreateJoinToken(r.Context(),
 		gallery.JoinToken{Region: gallery.RegionName(in.Region), Zone: in.Zone, Seat: seat(in.Seat)}, in.TTL)
-	return v1.JoinToken{Token: text, Expires: row.Expires}, err
+}
+
+func (h *Handler) ListJoinTokens(r *http.Request) (v1.List[v1.JoinToken], error) {
+	all, err := h.s.Cluster.JoinTokens(r.Context())
+	return list(all), err
+}
+
+func (h *Handler) RevokeJoinToken(r *http.Request) error {
+	return h.s.Cluster.RevokeJoinToken(r.Context(), gallery.TokenID(r.PathValue("id")))
 }
 
 func (h *Handler) ListRaftPeers(r *http.Request) (v1.List[v1.RaftPeer], error) {
@@ -81,6 +89,15 @@ func (h *Handler) CreateToken(r *http.Request, in v1.TokenRequest) (v1.Token, er
 // RevokeToken serves DELETE /v1/tokens/{id}.
 func (h *Handler) RevokeToken(r *http.Request) error {
 	return h.s.Identity.DeleteToken(r.Context(), r.PathValue("id"))
+}
+
+func (h *Handler) GetTokenDependents(r *http.Request) (v1.TokenDependents, error) {
+	return h.s.Identity.TokenDependents(r.Context(), gallery.TokenID(r.PathValue("id")))
+}
+
+func (h *Handler) ListNodeTokens(r *http.Request) (v1.List[v1.NodeToken], error) {
+	all, err := h.s.Identity.NodeTokens(r.Context(), r.URL.Query().Get("node"), r.URL.Query().Get("region"))
+	return list(all), err
 }
 
 // KeyService rotates the cluster's CA and gossip key.

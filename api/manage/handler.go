@@ -124,7 +124,9 @@ type ClusterService interface {
 	Members(ctx context.Context) ([]v1.Member, error)
 	RemoveMember(ctx context.Context, id string) error
 	ForceRemoveMember(ctx context.Context, id string) error
-	CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl string) (gallery.JoinToken, string, error)
+	CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl string) (v1.JoinToken, error)
+	JoinTokens(ctx context.Context) ([]v1.JoinToken, error)
+	RevokeJoinToken(ctx context.Context, id gallery.TokenID) error
 	RaftPeers(ctx context.Context) ([]v1.RaftPeer, error)
 	TransferLeadership(ctx context.Context, from, target string) error
 	Promote(ctx context.Context, node string) error
@@ -135,4 +137,6 @@ type TokenService interface {
 	Tokens(ctx context.Context) ([]gallery.AccessToken, error)
 	CreateToken(ctx context.Context, name, principal, ttl string) (gallery.AccessToken, string, error)
 	DeleteToken(ctx context.Context, id string) error
+	TokenDependents(ctx context.Context, id gallery.TokenID) (v1.TokenDependents, error)
+	NodeTokens(ctx context.Context, node, region string) ([]v1.NodeToken, error)
 }

@@ -40,10 +40,18 @@ type JoinTokenRequest struct {
 	TTL    string `json:"ttl,omitempty" omitted:"for 24 hours"` // Go duration, default 24h
 }
 
-// JoinToken is a new join token. Its text cannot be retrieved again.
+// JoinToken describes a join token of nodes.
 type JoinToken struct {
-	Token   string    `json:"token"`
+	Token   string    `json:"token,omitempty"` // only in the response that creates it
 	Expires time.Time `json:"expires"`
+
+	ID        string    `json:"id,omitempty"`
+	Region    string    `json:"region,omitempty"`
+	Zone      string    `json:"zone,omitempty"`
+	Seat      string    `json:"seat,omitempty"`
+	Created   time.Time `json:"created,omitzero"`
+	CreatedBy string    `json:"createdBy,omitempty"` // absent for a token from before cluster version 18
+	Obstacle  string    `json:"obstacle,omitempty"`  // why no node can join with it
 }
 
 // TokenRequest asks for an access token.
@@ -62,6 +70,33 @@ type Token struct {
 	Secret    string    `json:"secret,omitempty"`
 	Created   time.Time `json:"created"`
 	Expires   time.Time `json:"expires,omitzero"`
+	// Node and Region are set if the token was written to, or issued from, a data directory at cluster version 18 or later.
+	Node   string `json:"node,omitempty"`
+	Region string `json:"region,omitempty"`
+}
+
+// NodeToken is an operator token that was written to, or issued from, the data directory of a node.
+type NodeToken struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	Node string `json:"node,omitempty"` // absent if it is not known which removed node had the token
+	// Presumed means that the token is from before cluster version 18, and that its node or region is not certain.
+	Presumed bool `json:"presumed,omitempty"`
+}
+
+// TokenDependents is what stops working when an access token is deleted, because it was created with that token.
+type TokenDependents struct {
+	Mirrors       []DependentMirror `json:"mirrors"`
+	HiddenMirrors int               `json:"hiddenMirrors"` // further ones, which the caller may not read
+	DownloadURLs  int               `json:"downloadUrls"`
+	JoinTokens    int               `json:"joinTokens"` // of nodes and hosts
+}
+
+// DependentMirror names a mirror.
+type DependentMirror struct {
+	Subscription string `json:"subscription"`
+	Gallery      string `json:"gallery"`
+	Image        string `json:"image"`
 }
 
 // ConsoleLink logs one browser in to the web console, with the rights of the token that created it.

@@ -40,7 +40,7 @@ type AccessTokenDelete struct {
 
 // JoinTokenPut adds a join token. It fails with ErrConflict if the id is taken. Its result is the *gallery.JoinToken.
 type JoinTokenPut struct {
-	Token gallery.JoinToken `cbor:"1,keyasint"` // apply sets Created
+	Token gallery.JoinToken `cbor:"1,keyasint"` // apply sets Created, Generation and CA
 }
 
 // JoinTokenDelete removes a join token.

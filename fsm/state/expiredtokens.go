@@ -55,10 +55,8 @@ func creatorTokens(v *View, now time.Time) map[gallery.TokenID]bool {
 			ids[u.Token] = true
 		}
 	}
-	for _, t := range HostJoinTokens(v, "") {
-		if now.Before(t.Expires) {
-			ids[t.Token] = true
-		}
+	for _, creator := range JoinTokenCreators(v, now) {
+		ids[creator.Token] = true
 	}
 	return ids
 }

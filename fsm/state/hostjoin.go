@@ -27,13 +27,8 @@ func HostJoinTokens(v *View, sub gallery.SubscriptionID) (tokens []*gallery.Host
 
 // HostJoinObstacle says why no host can join with a token, or returns "".
 func HostJoinObstacle(v *View, t *gallery.HostJoinToken, now time.Time) string {
-	switch {
-	case !now.Before(t.Expires):
-		return "it expired at " + t.Expires.UTC().Format(time.RFC3339)
-	case t.Used >= t.Uses:
-		return "it is used up"
-	case t.Generation != v.Cluster().Generation:
-		return "the cluster was restored after its creation"
+	if obstacle := joinObstacle(v, t.Terms(), now); obstacle != "" {
+		return obstacle
 	}
 	for _, s := range t.Scope {
 		if HostGrant(v, t.Subscription, s) == "" {

@@ -425,6 +425,24 @@ func (h Handlers) cluster() []Route {
 			Handler: jsonInOut(h.Manage.CreateJoinToken),
 		},
 		{
+			Pattern: "GET /v1/join-tokens",
+			ID:      "listJoinTokens",
+			Summary: "List the join tokens of nodes",
+			Mode:    Read,
+			Action:  joinTokensType + "/read",
+			At:      authz.Root,
+			Handler: jsonOut(h.Manage.ListJoinTokens),
+		},
+		{
+			Pattern: "DELETE /v1/join-tokens/{id}",
+			ID:      "revokeJoinToken",
+			Summary: "Revoke a join token of nodes",
+			Mode:    Write,
+			Action:  joinTokensType + "/write", // whoever can create a token can revoke it, as with those of hosts
+			At:      authz.Root,
+			Handler: noBody(h.Manage.RevokeJoinToken),
+		},
+		{
 			Pattern: "GET /v1/raft/peers",
 			ID:      "listRaftPeers",
 			Summary: "List Raft peers",

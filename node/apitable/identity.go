@@ -34,6 +34,25 @@ func (h Handlers) identity() []Route {
 			At:      authz.Root,
 			Handler: noBody(h.Manage.RevokeToken),
 		},
+		{
+			Pattern: "GET /v1/tokens/{id}/dependents",
+			ID:      "getTokenDependents",
+			Summary: "Show what ends with an access token",
+			Mode:    Read,
+			Action:  tokensType + "/read",
+			At:      authz.Root,
+			Handler: jsonOut(h.Manage.GetTokenDependents),
+		},
+		{
+			Pattern: "GET /v1/node-tokens",
+			ID:      "listNodeTokens",
+			Summary: "List the operator tokens from the data directories of a node or region; needs an operator token",
+			Mode:    Read,
+			Action:  tokensType + "/read",
+			At:      authz.Root,
+			Params:  "stranded.node stranded.region",
+			Handler: jsonOut(h.Manage.ListNodeTokens),
+		},
 		// The response is only about the caller.
 		{
 			Pattern: "GET /v1/acl/me",

@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -21,6 +22,7 @@ import (
 	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
@@ -230,7 +232,13 @@ type JoinHandler struct {
 	Identity Identity
 	State    raftclient.State
 	Writer   raftclient.Writer
+	Tokens   JoinTokens
 	Log      *slog.Logger
+}
+
+// JoinTokens decides whether a join token is still valid. *service.Cluster implements it.
+type JoinTokens interface {
+	CheckJoinToken(context.Context, *state.View, *gallery.JoinToken) error
 }
 
 // ServeHTTP serves POST /v1/join. A caller with a valid token receives the cluster's secrets.
@@ -261,7 +269,7 @@ func (in JoinRequest) id() string {
 
 func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err error) {
 	request := in.id()
-	if in.Node.Seat, err = d.admit(in, request); err != nil {
+	if in.Node.Seat, err = d.admit(r.Context(), in, request); err != nil {
 		return JoinResponse{}, err
 	}
 	if v := raftclient.ClusterVersion(d.State); in.Knows < v { // the node would stop at the first entry that it does not understand
@@ -307,25 +315,29 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 
 // admit checks a join token and returns the Raft role that it grants. Nothing is proposed or signed unless admit
 // succeeds, and the state machine checks the token again. A wrong secret and an unknown token give the same error.
-func (d *JoinHandler) admit(in JoinRequest, request string) (gallery.Seat, error) {
+func (d *JoinHandler) admit(ctx context.Context, in JoinRequest, request string) (gallery.Seat, error) {
 	v := d.State.View()
-	if t := v.JoinToken(gallery.TokenID(in.Token)); t != nil && t.Hash == digest.Of(in.Secret) && time.Now().Before(t.Expires) {
-		if in.Node.IsWitness() && !t.Seat.Votes() {
-			return "", &gallery.Error{
-				Kind: gallery.ErrNotAllowed,
-				Op:   "join",
-				Message: "a witness must vote, but the join token is for a non-voter; set cluster.token to one from: " +
-					"loggia members join-token --seat witness --region " + string(t.Region),
-			}
-		}
-		return t.Seat, nil
-	}
-	if v.Request(request) != nil { // the node has joined, and retries because the response was lost
+	if v.Request(request) != nil && v.Node(in.Node.ID) != nil { // a member retries because the response was lost
 		return gallery.SeatStandby, nil
+	}
+	if t := v.JoinToken(gallery.TokenID(in.Token)); t != nil && t.Hash == digest.Of(in.Secret) {
+		return t.Seat, cmp.Or(d.Tokens.CheckJoinToken(ctx, v, t), checkWitnessVotes(in.Node, t))
 	}
 	return "", &gallery.Error{
 		Kind:    gallery.ErrUnauthenticated,
 		Op:      "join",
-		Message: "the join token is invalid, already used or expired; create one with loggia members join-token",
+		Message: "the join token is invalid, already used or expired, or was revoked; create one with loggia members join-token",
+	}
+}
+
+func checkWitnessVotes(n gallery.Node, t *gallery.JoinToken) error {
+	if !n.IsWitness() || t.Seat.Votes() {
+		return nil
+	}
+	return &gallery.Error{
+		Kind: gallery.ErrNotAllowed,
+		Op:   "join",
+		Message: "a witness must vote, but the join token is for a non-voter; set cluster.token to one from: " +
+			"loggia members join-token --seat witness --region " + string(t.Region),
 	}
 }

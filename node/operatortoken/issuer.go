@@ -62,6 +62,9 @@ func (i Issuer) commit(ctx context.Context, holder *gallery.Node, t peer.Operato
 	if t.TTL > 0 {
 		row.Expires = i.Proposer.Clock.Now().Add(t.TTL)
 	}
+	if raftclient.ClusterVersion(i.Proposer.State) >= feature.TokenOrigins {
+		row.Node, row.Region = holder.ID, holder.Region
+	}
 	header := command.Header{RequestID: string(t.ID), Principal: "node " + string(holder.ID)}
 	if raftclient.ClusterVersion(i.Proposer.State) >= feature.ActivityLog {
 		header.Origin = &gallery.Origin{

@@ -161,7 +161,7 @@ func (s *Survivor) Recover(p Plan) error {
 	steps := s.renewed(slices.ContainsFunc(p.Members, func(m Member) bool { return m.Fate == Follows }))
 	steps = append(steps, p.commands(self)...)
 	if !s.hasAdminToken() {
-		token := newAdminToken()
+		token := newAdminToken(s.m.View().Cluster().Version, s.id)
 		if err := token.save(s.dir); err != nil { // first, so that a crash cannot leave a recovered node without it
 			return err
 		}

@@ -118,7 +118,7 @@ func RestoreWith(l member.Local, from io.Reader, o RestoreOptions) (out Restored
 		raise := &command.ClusterSetVersion{Version: max(c.Version, feature.DownloadHold)}
 		last = append([]command.Command{raise, &command.DownloadHold{Held: true}}, last...)
 	}
-	token := newAdminToken()
+	token := newAdminToken(c.Version, id)
 	if out.Generation, err = replaceMembers(l, id, m, out.Removed, append(last, token.put)); err != nil {
 		return out, err
 	}
@@ -195,10 +195,14 @@ type adminToken struct {
 	put  *command.AccessTokenPut
 }
 
-func newAdminToken() adminToken {
+// newAdminToken returns a token for the data directory of a node, in a cluster of the given version.
+func newAdminToken(version uint32, node member.Identity) adminToken {
 	id := uuid.NewString()
 	text, hash := authn.NewToken(id)
 	row := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin-recovery", Principal: "admin"}
+	if version >= feature.TokenOrigins {
+		row.Node, row.Region = node.Node, node.Region
+	}
 	return adminToken{text, &command.AccessTokenPut{Token: row}}
 }
 

@@ -58,7 +58,7 @@ func (s *Survivor) writeWithNewSecrets(dir member.Dir, p Plan) error {
 		return err
 	}
 	moved := &Survivor{id: id, log: log, m: s.m, lapse: s.lapse}
-	token := newAdminToken()
+	token := newAdminToken(s.m.View().Cluster().Version, id)
 	steps := append(moved.renewed(false), replacing...)
 	steps = append(steps, p.commands(self)...)
 	if err := errors.Join(moved.restartLog(append(steps, token.put), self.Address), moved.Close()); err != nil {

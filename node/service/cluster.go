@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -209,38 +207,6 @@ func (s *Cluster) Promote(ctx context.Context, name string) error {
 	}
 	_, err = s.propose(ctx, &command.NodeUpdate{Node: n})
 	return err
-}
-
-// defaultJoinLife is the default lifetime of a join token.
-const defaultJoinLife = 24 * time.Hour
-
-// CreateJoinToken stores a single-use token for the region, zone and seat of t. It also returns the token's text.
-func (s *Cluster) CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl string) (_ gallery.JoinToken, text string, err error) {
-	if t.Region, err = gallery.ParseRegionName(string(t.Region)); err != nil {
-		return t, "", err
-	}
-	t.Seat = cmp.Or(t.Seat, gallery.SeatStandby)
-	if !t.Seat.Valid() {
-		return t, "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "seat", Message: "must be voter, standby or witness"}
-	}
-	life, err := lifetime(ttl, defaultJoinLife)
-	if err != nil {
-		return t, "", err
-	}
-	ctx, secrets := s.secretSource(ctx)
-	id := gallery.TokenID(uuid.NewString())
-	t.ID = id
-	t.Hash = secrets.hash(id)
-	t.Expires = time.Now().Add(life)
-	t.Uses = 1
-	if t, err = put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t}); err != nil {
-		return t, "", err
-	}
-	secret, err := secrets.tokenSecret(t.ID, t.Hash)
-	if err == nil {
-		text, err = s.o.Cluster.JoinToken(t.ID, secret)
-	}
-	return t, text, err
 }
 
 func lifetime(text string, otherwise time.Duration) (time.Duration, error) {

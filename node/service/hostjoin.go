@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/api/v1"
@@ -47,7 +46,7 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 	}
 
 	ctx, secrets := s.secretSource(ctx)
-	caller, _ := authn.From(ctx)
+	creator := creatorOf(ctx, v)
 	id := gallery.TokenID(uuid.NewString())
 	t := gallery.HostJoinToken{
 		ID:           id,
@@ -59,10 +58,10 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 		Region:       host.Region,
 		Uses:         in.Uses,
 		Expires:      time.Now().Add(life),
-		CreatedBy:    caller.Name,
-		Principal:    caller.ID,
-		Groups:       vouchedGroups(v, caller),
-		Token:        caller.Token,
+		CreatedBy:    creator.Name,
+		Principal:    creator.Principal,
+		Groups:       creator.Groups,
+		Token:        creator.Token,
 	}
 
 	if err := t.Validate(); err != nil {
@@ -163,11 +162,7 @@ func (s *Hosts) joinObstacle(ctx context.Context, v *state.View, t *gallery.Host
 	if obstacle := state.HostJoinObstacle(v, t, time.Now()); obstacle != "" {
 		return obstacle
 	}
-	creator := authn.Principal{ID: t.Principal, Token: t.Token}
-	if row := v.Principal(t.Principal); row != nil {
-		creator.Tenant, creator.Groups = row.Tenant, v.GroupsOf(row, t.Groups...)
-	}
-	ctx = authn.With(audit.Detached(ctx), creator)
+	ctx = asCreator(ctx, v, t.Terms().Creator)
 	if s.o.Access.Allowed(ctx, gallery.HostType+"/write", t.Subscription.Scope(), "") != nil ||
 		slices.ContainsFunc(t.Scope, func(e gallery.HostScope) bool { return s.checkReads(ctx, v, t.Subscription, e) != nil }) {
 		return "its creator can no longer add such a host"

@@ -7,11 +7,15 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/audit"
 	"loggia/api/authn"
+	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
+
+const actionReadMirror = "Microsoft.Compute/galleries/images/read"
 
 func (s *Identity) Tokens(ctx context.Context) ([]gallery.AccessToken, error) {
 	v := s.o.State.View()
@@ -70,4 +74,37 @@ func (s *Identity) tokenOwner(ctx context.Context, name string) (gallery.Princip
 		return "", err
 	}
 	return p.ID, nil
+}
+
+// TokenDependents returns what stops working when an access token is deleted.
+func (s *Identity) TokenDependents(ctx context.Context, id gallery.TokenID) (v1.TokenDependents, error) {
+	v := s.o.State.View()
+	out := v1.TokenDependents{Mirrors: []v1.DependentMirror{}}
+	if t := v.AccessToken(id); t == nil || !s.mayTouch(ctx, v, t) {
+		return out, notFound("get token", string(id))
+	}
+	for _, m := range v.Mirrors("") {
+		switch {
+		case m.Token != id:
+		case s.o.Access.Allowed(audit.Detached(ctx), actionReadMirror, v.Image(m.Image).Scope(), "") != nil:
+			out.HiddenMirrors++
+		default:
+			out.Mirrors = append(out.Mirrors, v1.DependentMirror{
+				Subscription: string(m.Image.Subscription),
+				Gallery:      string(m.Image.Gallery),
+				Image:        string(m.Image.Image),
+			})
+		}
+	}
+	for _, u := range v.AllDownloadURLs() {
+		if u.Token == id && time.Now().Before(u.Expires) {
+			out.DownloadURLs++
+		}
+	}
+	for _, creator := range state.JoinTokenCreators(v, time.Now()) {
+		if creator.Token == id {
+			out.JoinTokens++
+		}
+	}
+	return out, nil
 }

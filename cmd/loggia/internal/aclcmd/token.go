@@ -2,6 +2,7 @@ package aclcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"strings"
 	"time"
@@ -17,6 +18,8 @@ import (
 	"loggia/gallery"
 	"loggia/internal/printable"
 )
+
+const dependentsTimeout = 10 * time.Second
 
 func Token(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "token", Short: "Manage access tokens"}
@@ -55,11 +58,11 @@ func Token(env *cli.Env) *cobra.Command {
 					return err
 				}
 
-				t := output.Table{Head: []string{"ID", "NAME", "PRINCIPAL", "CREATED", "EXPIRES"}}
+				t := output.Table{Head: []string{"ID", "NAME", "PRINCIPAL", "CREATED", "EXPIRES", "NODE"}, Secondary: []string{"NODE"}}
 				principals := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
 				for _, k := range l.Value {
 					t.Add(k.ID, k.Name, cmp.Or(principals.Label(k.Principal), "(operator)"), printable.Time(k.Created),
-						printable.Time(k.Expires))
+						printable.Time(k.Expires), printable.Dash(k.Node))
 				}
 				return env.UI.Print(l.Value, t)
 			}),
@@ -85,6 +88,7 @@ func deleteTokenCommand(env *cli.Env) *cobra.Command {
 			if warning := lockoutWarning(all.Value, id, time.Now()); warning != "" {
 				env.UI.Warnf("%s; to get another, run on a node: loggia operator issue-token --data DIR", warning)
 			}
+			warnOfDependents(cmd.Context(), env.UI, cl, id)
 			if err := env.UI.Confirm(cmd, "Permanently delete token "+args[0]+"?"); err != nil {
 				return err
 			}
@@ -97,6 +101,32 @@ func deleteTokenCommand(env *cli.Env) *cobra.Command {
 	}
 	output.AddYesFlag(cmd)
 	return cmd
+}
+
+// warnOfDependents names what stops working with a token. A failure does not stop the deletion, which may be urgent.
+func warnOfDependents(ctx context.Context, ui *output.Printer, cl *client.Client, id string) {
+	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
+	defer cancel()
+	found, err := cl.TokenDependents(ctx, id)
+	if err != nil && !errors.Is(err, gallery.ErrNotFound) { // an unknown token, or an older node
+		ui.Warnf("cannot tell which mirrors stop with this token: %v", err)
+	}
+	for _, m := range found.Mirrors {
+		ui.Warnf("mirror %[1]s/%[2]s stops with this token; repeat its loggia mirror create with another token, and the settings in: "+
+			"loggia mirror show %[1]s/%[2]s --subscription %[3]s", m.Gallery, m.Image, m.Subscription)
+	}
+	var others []string
+	add := func(n int, noun, suffix string) {
+		if n > 0 {
+			others = append(others, printable.Count(n, noun)+suffix)
+		}
+	}
+	add(found.HiddenMirrors, "mirror", " that you may not read")
+	add(found.DownloadURLs, "download URL", "")
+	add(found.JoinTokens, "join token", "")
+	if len(others) > 0 {
+		ui.Warnf("deleting this token also ends %s", strings.Join(others, ", "))
+	}
 }
 
 // lockoutWarning says how the deletion of a token ends the operator's access, or returns "" if it does not.

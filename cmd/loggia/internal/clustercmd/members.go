@@ -4,7 +4,6 @@ package clustercmd
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -76,6 +75,7 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			warnOfDispute(cmd.Context(), env.UI, cl, "removing a node can leave only the wrong state")
 			question := "Permanently remove node " + args[0] + "? Its id cannot be used again."
+			warnOfNodeTokens(cmd.Context(), env.UI, cl, args[0], "")
 			if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{Node: args[0]}, question); !proceed {
 				return err
 			}
@@ -93,53 +93,6 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 	addStrandingFlags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "remove it even if no other node can use its encryption key")
 	return cmd
-}
-
-func joinTokenCommand(env *cli.Env) *cobra.Command {
-	var r v1.JoinTokenRequest
-	cmd := &cobra.Command{
-		Use:   "join-token",
-		Short: "Create a single-use token for joining a node",
-		Args:  cobra.NoArgs,
-		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			tok, err := cl.JoinToken(cmd.Context(), r)
-			if err != nil {
-				return err
-			}
-			warnOfDispute(cmd.Context(), env.UI, cl, "a new node copies the leader's state, which may be the wrong one")
-			if err = env.UI.PrintSecret(tok, output.Table{Rows: [][]string{{tok.Token}}}); err == nil && output.IsTerminal(env.UI.Err) {
-				env.UI.OfferJoin("Paste this as root on the new node. Behind NAT, add --advertise with the address that the others reach.",
-					tok.Token, initArguments(cmd.Context(), cl, r), "loggia")
-			}
-			return err
-		}),
-	}
-	f := cmd.Flags()
-	f.StringVar(&r.Region, "region", "", "region of the node (required)")
-	f.StringVar(&r.Zone, "zone", "", "zone of the node")
-	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter, standby (non-voter) or witness (voter without a store)")
-	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token")
-	return cmd
-}
-
-// initArguments returns the arguments of the loggia init command to run on the new node. They use the nodes' own
-// addresses, since a node cannot join through a load balancer that terminates TLS.
-func initArguments(ctx context.Context, cl *client.Client, r v1.JoinTokenRequest) string {
-	arguments := "init --region " + output.ShellQuote(string(gallery.NormalizeRegion(r.Region)))
-	if r.Zone != "" {
-		arguments += " --zone " + output.ShellQuote(r.Zone)
-	}
-	if strings.EqualFold(r.Seat, string(gallery.SeatWitness)) {
-		arguments += " --witness"
-	}
-	me, _ := cl.Me(ctx)
-	if len(me.Nodes) == 0 {
-		me.Nodes = []v1.NodeAddress{{URL: cl.Address()}}
-	}
-	for _, node := range me.Nodes[:min(len(me.Nodes), 3)] {
-		arguments += " --join " + output.ShellQuote(strings.TrimPrefix(node.URL, "https://"))
-	}
-	return arguments
 }
 
 const disputeTimeout = 10 * time.Second

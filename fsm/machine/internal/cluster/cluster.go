@@ -178,6 +178,10 @@ func clusterSetKeys(e *apply.Entry, c *command.ClusterSetKeys) (*apply.None, err
 		if keys.Serial != row.CurrentKeys().Serial+1 {
 			return apply.Fail(gallery.ErrConflict, "", "another rotation step ran at the same time; check the status and retry")
 		}
+		retires := row.CurrentKeys().CA.Previous != nil && keys.CA.Previous == nil
+		if retires && e.Knows(feature.NodeJoinTerms) {
+			dropUnpinnedJoinTokens(e.Tx)
+		}
 		row.Keys = &keys
 		row.CACert = keys.CA.Active.Cert
 		row.CAKey = keys.CA.Active.Key

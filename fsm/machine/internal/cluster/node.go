@@ -41,6 +41,12 @@ func useJoinToken(tx *state.Tx, c *command.NodeJoin) error {
 		return apply.Fail(gallery.ErrUnauthenticated, string(c.Node.ID),
 			"the join token is invalid, already used or expired; create one with loggia members join-token")
 	}
+	if apply.Knows(tx.View, feature.NodeJoinTerms) {
+		if obstacle := state.NodeJoinObstacle(tx.View, t, tx.Now()); obstacle != "" {
+			return apply.Fail(gallery.ErrUnauthenticated, string(c.Node.ID),
+				"the join token is not valid: %s; create one with loggia members join-token", obstacle)
+		}
+	}
 	n := c.Node
 	if t.Region != n.Region || t.Seat != n.Seat || t.Zone != "" && t.Zone != n.Zone {
 		return apply.Fail(gallery.ErrForbidden, string(n.ID), "the join token is for region %q, zone %q, seat %s", t.Region, t.Zone, t.Seat)
@@ -53,6 +59,15 @@ func useJoinToken(tx *state.Tx, c *command.NodeJoin) error {
 		state.Put(tx, &row)
 	}
 	return nil
+}
+
+// dropUnpinnedJoinTokens deletes the join tokens that do not record their CA, since it may be one that is being retired.
+func dropUnpinnedJoinTokens(tx *state.Tx) {
+	for _, t := range tx.JoinTokens() {
+		if t.CA.IsZero() {
+			state.Delete(tx, t)
+		}
+	}
 }
 
 func nodeUpdate(e *apply.Entry, c *command.NodeUpdate) (*gallery.Node, error) {

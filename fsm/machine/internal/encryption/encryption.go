@@ -39,6 +39,9 @@ func encryptionSetPut(e *apply.Entry, c *command.EncryptionSetPut) (*gallery.Enc
 	}
 
 	rotated := in.KeyURL != row.KeyURL
+	if rotated && row.KeyURL != "" && e.Knows(feature.RotationNotes) {
+		e.AddNote("encryption key " + gallery.KeyName(in.KeyURL) + ": rewrap the data keys")
+	}
 	row.KeyURL = in.KeyURL
 	row.AutoRotate = in.AutoRotate
 	row.Tags = in.Tags

@@ -2,12 +2,16 @@ package identity
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
+	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 func accessTokenPut(e *apply.Entry, c *command.AccessTokenPut) (*gallery.AccessToken, error) {
@@ -38,6 +42,11 @@ func joinTokenPut(e *apply.Entry, c *command.JoinTokenPut) (*gallery.JoinToken, 
 		return nil, apply.Fail(gallery.ErrConflict, string(c.Token.ID), "the token exists already")
 	}
 	row := c.Token
+	if e.Knows(feature.NodeJoinTerms) {
+		e.AddNote(fmt.Sprintf("region %s, seat %s, until %s", row.Region, row.Seat, row.Expires.UTC().Format(time.RFC3339)))
+		row.Generation = e.Cluster().Generation
+		row.CA = digest.Of(e.Cluster().CurrentKeys().CA.ForNodes().Cert)
+	}
 	row.Created = e.Now()
 	row.Expires = row.Expires.UTC()
 	state.Put(e.Tx, &row)
@@ -134,9 +143,11 @@ func signingKeyPut(e *apply.Entry, c *command.SigningKeyPut) (*gallery.SigningKe
 	row.Retires = row.Retires.UTC()
 	old := e.SigningKey(row.ID)
 	if old == nil {
+		noteSigningKey(e, row.ID, "add, signs from "+row.NotBefore.Format(time.RFC3339))
 		state.Put(e.Tx, &row)
 		return &row, nil
 	}
+	noteSigningKey(e, row.ID, "schedule its retirement")
 	row.Created = old.Created
 	if !bytes.Equal(row.Public, old.Public) || !bytes.Equal(row.Private, old.Private) || !row.NotBefore.Equal(old.NotBefore) {
 		return nil, apply.Fail(gallery.ErrImmutable, row.ID, "of a signing key only the retirement changes")
@@ -153,9 +164,16 @@ func signingKeyDelete(e *apply.Entry, c *command.SigningKeyDelete) (*apply.None,
 	if row == nil {
 		return nil, apply.NotFound("signing key", c.ID)
 	}
+	noteSigningKey(e, c.ID, "retire")
 	if !c.Force && (row.Retires.IsZero() || e.Now().Before(row.Retires)) {
 		return nil, apply.Fail(gallery.ErrInUse, c.ID, "the key has not retired")
 	}
 	state.Delete(e.Tx, row)
 	return nil, nil
+}
+
+func noteSigningKey(e *apply.Entry, id, step string) {
+	if e.Knows(feature.RotationNotes) {
+		e.AddNote("signing key " + id + ": " + step)
+	}
 }
