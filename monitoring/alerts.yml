@@ -48,7 +48,7 @@ groups:
       - alert: LoggiaProblem
         expr: |
           max by (job, kind, subject) (
-            loggia_problems{level="warning", kind!~"data|disk|expiry|feeds|gc-stopped|gossip|hosts|latest|mirror|network|replication|rollout|upload"}
+            loggia_problems{level="warning", kind!~"data|disk|expiry|feeds|gc-stopped|gossip|hosts|latest|mirror|network|new CA|replication|rollout|upload"}
           )
         for: 15m
         labels: {severity: warning}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/config"
@@ -138,6 +139,11 @@ var certificateExpiry = prometheus.NewDesc("loggia_certificate_expiry_timestamp_
 func (n *Node) collectCertificateExpiry(out chan<- prometheus.Metric) {
 	credentials := n.credentials.Current()
 	certs := map[string]*x509.Certificate{"node": credentials.Cert.Leaf, "ca": credentials.CA}
+	if active := n.credentials.Keyring().CA.Active; active != nil {
+		if cert, err := pki.ParseCert(active.Cert); err == nil { // not its extension, which would end the alert
+			certs["ca"] = cert
+		}
+	}
 	if cert := n.reloaded.apiCert.Load(); cert != nil {
 		certs["api"] = cert.Leaf
 	}

@@ -77,6 +77,19 @@ func serial() *big.Int {
 // CertPEM is the authority's certificate.
 func (c *CA) CertPEM() []byte { return encode("CERTIFICATE", c.cert.Raw) }
 
+// ExtendedCertPEM returns a certificate with the same name and key that is valid for CALife longer. It verifies all that
+// the authority has issued. The result is the same on every call and every node.
+func (c *CA) ExtendedCertPEM() ([]byte, error) {
+	t := *c.cert
+	t.SerialNumber = new(big.Int).Add(t.SerialNumber, big.NewInt(1))
+	t.NotAfter = t.NotAfter.Add(CALife)
+	der, err := x509.CreateCertificate(nil, &t, &t, c.key.Public(), c.key) // without randomness, ECDSA follows RFC 6979
+	if err != nil {
+		return nil, fmt.Errorf("extend CA certificate: %w", err)
+	}
+	return encode("CERTIFICATE", der), nil
+}
+
 // Hash returns the SHA-256 of the CA's DER certificate. Join tokens identify the CA by it.
 func (c *CA) Hash() digest.Digest { return digest.Of(c.cert.Raw) }
 

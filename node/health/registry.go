@@ -16,6 +16,8 @@ const (
 
 	// restartTime is how long a node may be unreachable, and the cluster without a leader, during a normal restart.
 	restartTime = time.Minute
+	// rotationTime is how long a script may take between the steps of a key rotation.
+	rotationTime = 5 * time.Minute
 )
 
 // The problems of nodes and of Raft.
@@ -371,6 +373,23 @@ var (
 		Meaning:  "Expiry is held",
 		Runbook:  "operations/maintenance.md#expiry-is-held",
 		Alert:    "LoggiaExpiryHeld",
+	})
+	RotationPrepared = register(Kind{
+		Code:     "rotation-prepared",
+		Check:    "new CA",
+		Severity: warning,
+		Meaning:  "A new CA is prepared, and the old one is still in use",
+		Runbook:  "operations/certificates.md#an-unfinished-rotation",
+		Alert:    NoAlert, // clients may take weeks to get the new CA
+		logDelay: rotationTime,
+	})
+	RotationUnfinished = register(Kind{
+		Code:     "rotation-unfinished",
+		Check:    "rotation",
+		Severity: warning,
+		Meaning:  "A replaced or exposed CA, or a second gossip key, is still accepted",
+		Runbook:  "operations/certificates.md#an-unfinished-rotation",
+		logDelay: rotationTime,
 	})
 	GCOff = register(Kind{
 		Code:     "gc-off",

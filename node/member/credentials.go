@@ -195,7 +195,7 @@ func (c *Credentials) reissueReason(keys *nodeKeys, hosts []string) string {
 		return "renewal due"
 	case now.Before(leaf.NotBefore):
 		return "issued while the clock was ahead"
-	case keys.keyring.CA.Active != nil && !bytes.Equal(keys.bundle, keys.keyring.bundle()),
+	case keys.keyring.CA.Active != nil && !bytes.Equal(keys.bundle, keys.keyring.bundle(c.id.Secret, now)),
 		!issuedBy(leaf, keys.credentials.CA):
 		return "CA rotation"
 	case !pki.HasHosts(leaf, hosts):
@@ -216,7 +216,7 @@ func (c *Credentials) reissue(keys *nodeKeys, hosts []string) error {
 	if keys.cert, keys.key, err = c.issue(ca, hosts); err != nil {
 		return err
 	}
-	keys.bundle = keys.keyring.bundle()
+	keys.bundle = keys.keyring.bundle(c.id.Secret, c.clock.Now())
 	keys.previous, keys.forClients = nil, nil
 	if err := keys.parse(c.id.Cluster); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"time"
 
 	"loggia/cluster/pki"
 	"loggia/gallery"
@@ -51,27 +52,45 @@ func (k Keyring) authority(secret []byte) (*pki.CA, error) {
 }
 
 // bundle returns the CAs that clients should trust in PEM, the one that issues the certificates of nodes first.
-func (k Keyring) bundle() []byte {
+func (k Keyring) bundle(secret []byte, now time.Time) []byte {
 	var bundle []byte
 	for _, ca := range k.CA.All() {
+		cert := validCert(ca, secret, now)
 		if ca == k.CA.ForNodes() {
-			bundle = slices.Concat(ca.Cert, bundle)
+			bundle = slices.Concat(cert, bundle)
 		} else {
-			bundle = append(bundle, ca.Cert...)
+			bundle = append(bundle, cert...)
 		}
 	}
 	return bundle
+}
+
+// validCert returns the certificate of a CA, or an extension of it if it has expired. Without that, the nodes could not
+// connect to each other, and so could not elect the leader that replaces the CA.
+func validCert(sealed *gallery.SealedKey, secret []byte, now time.Time) []byte {
+	if cert, err := pki.ParseCert(sealed.Cert); err != nil || now.Before(cert.NotAfter) {
+		return sealed.Cert
+	}
+	ca, err := pki.Unseal(sealed.Cert, sealed.Key, secret)
+	if err != nil {
+		return sealed.Cert // Credentials.Problems reports the key
+	}
+	extended, err := ca.ExtendedCertPEM()
+	if err != nil {
+		return sealed.Cert
+	}
+	return extended
 }
 
 // admitsNodes reports whether a node whose certificate is from the CA own also trusts another CA of its bundle. If the
 // keyring is lost, it trusts only a later CA, because an earlier one may be exposed.
 func (k Keyring) admitsNodes(other, own *x509.Certificate) bool {
 	if k.CA.Active == nil {
-		return other.NotAfter.After(own.NotAfter)
+		return other.NotBefore.After(own.NotBefore)
 	}
 	return slices.ContainsFunc(k.CA.All(), func(key *gallery.SealedKey) bool {
 		cert, err := pki.ParseCert(key.Cert)
-		return err == nil && cert.Equal(other) && !key.Exposed
+		return err == nil && bytes.Equal(cert.RawSubjectPublicKeyInfo, other.RawSubjectPublicKeyInfo) && !key.Exposed
 	})
 }
 

@@ -2,13 +2,13 @@ package member
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
 	"time"
 
+	"loggia/api/audit"
 	"loggia/api/peer"
 	"loggia/api/v1"
 	"loggia/cluster/pki"
@@ -16,6 +16,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/feature"
 	"loggia/internal/steady"
 	"loggia/node/raftclient"
 )
@@ -54,6 +55,11 @@ func (r *Rotation) Status(ctx context.Context) (v1.ClusterKeys, error) {
 		if err != nil {
 			return v1.ClusterKeys{}, err
 		}
+		trusted := validCert(ca, r.Identity.Secret, r.Clock.Now())
+		fingerprint, err := pki.HashPEM(trusted)
+		if err != nil {
+			return v1.ClusterKeys{}, err
+		}
 		role := "active"
 		switch ca {
 		case keys.CA.Next:
@@ -63,9 +69,9 @@ func (r *Rotation) Status(ctx context.Context) (v1.ClusterKeys, error) {
 		}
 		status.CAs = append(status.CAs, v1.CA{
 			Role:        role,
-			Fingerprint: fmt.Sprintf("%x", sha256.Sum256(cert.Raw)),
+			Fingerprint: fmt.Sprintf("%x", fingerprint[:]),
 			Expires:     cert.NotAfter,
-			PEM:         string(ca.Cert),
+			PEM:         string(trusted),
 			Exposed:     ca.Exposed,
 		})
 	}
@@ -123,8 +129,13 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	}
 
 	keys.Serial++
-	result, err := r.Writer.Propose(ctx, command.Header{Principal: principal}, &command.ClusterSetKeys{Keys: keys})
+	header := command.Header{Principal: principal}
+	if view.Cluster().Version >= feature.ActivityLog {
+		header.Origin = new(audit.OriginOf(audit.WithNote(ctx, describeStep(request, old.CA, keys.CA))))
+	}
+	result, err := r.Writer.Propose(ctx, header, &command.ClusterSetKeys{Keys: keys})
 	if err == nil {
+		audit.Committed(ctx)
 		err = result.Failure()
 	}
 	if err != nil {
@@ -133,6 +144,25 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 
 	r.Log.Info("key rotation step committed", "key", request.Key, "step", request.Step, "principal", principal)
 	return r.Status(ctx)
+}
+
+// describeStep names the key and the step for the activity log. A CA is named by the start of its fingerprint.
+func describeStep(request v1.RotateRequest, before, after gallery.KeySet) string {
+	if request.Key == v1.RotateGossip {
+		return "gossip key: " + request.Step
+	}
+	subject := map[string]*gallery.SealedKey{
+		v1.RotatePrepare:  after.Next,
+		v1.RotateActivate: after.Active,
+		v1.RotateRetire:   before.Previous,
+		v1.RotateAbort:    before.Next,
+	}[request.Step]
+	if subject != nil {
+		if hash, err := pki.HashPEM(subject.Cert); err == nil {
+			return fmt.Sprintf("CA %x: %s", hash[:8], request.Step)
+		}
+	}
+	return "CA: " + request.Step
 }
 
 // advance returns the key set after a step. A step that has already run changes nothing, so clients can retry.

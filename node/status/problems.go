@@ -59,6 +59,7 @@ var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	gcProblems,
 	maintenanceProblems,
 	keyProblems,
+	rotationProblems,
 	dataProblems,
 	dataDiskProblems,
 	backupProblems,

@@ -18,6 +18,7 @@ import (
 	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/cluster/port"
+	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/gallery"
 	"loggia/node"
 	"loggia/testing/harness/bubble"
@@ -58,6 +59,57 @@ func TestClusterRestartsAfterCertificatesExpired(t *testing.T) {
 		}
 		c.checkFenced("was removed from the cluster", removed)
 		c.awaitGossip(cl, 3)
+	})
+}
+
+// TestExpiredCAIsReplaced follows "The CA has expired" in docs/operations/certificates.md.
+func TestExpiredCAIsReplaced(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := found(t, 1, "a1", "b1", "c1")
+		outdated := c.client("b")
+		defer outdated.Close()
+		c.awaitGossip(outdated, 3)
+		restart := func(pause time.Duration) {
+			c.powerOff(c.nodes...)
+			time.Sleep(pause)
+			for _, m := range c.nodes {
+				c.start(m)
+			}
+			for _, m := range c.nodes {
+				c.ready(m)
+			}
+		}
+		restart(pki.CALife - time.Minute)
+		time.Sleep(2 * time.Minute) // the CA expires while the nodes run
+		restart(0)
+		_, err := outdated.Members(t.Context())
+		if _, advice := doctor.ConnectionAdvice(err); err == nil || !strings.Contains(advice, "ca.crt") {
+			t.Fatalf("a client with the expired CA gets %v, and the advice %q", err, advice)
+		}
+
+		bundle, err := os.ReadFile(c.nodes[0].Dir().CAFile())
+		c.require(err)
+		for _, step := range []string{v1.RotatePrepare, v1.RotateActivate, v1.RotateRetire} {
+			c.require(os.WriteFile(c.ca, bundle, 0o600))
+			cl := c.client("b")
+			defer cl.Close()
+			c.awaitGossip(cl, 3)
+			keys, err := cl.RotateKey(t.Context(), v1.RotateRequest{Key: v1.RotateCA, Step: step})
+			c.require(err)
+			if expired := keys.CAs[0].Expires.Before(time.Now()); expired != (step == v1.RotatePrepare) {
+				t.Errorf("after %s, the active CA is shown to expire at %v", step, keys.CAs[0].Expires)
+			}
+			bundle = nil
+			for _, ca := range keys.CAs {
+				bundle = append(bundle, ca.PEM...)
+			}
+		}
+		c.require(os.WriteFile(c.ca, bundle, 0o600))
+		restart(0)
+		cl := c.client("b")
+		defer cl.Close()
+		c.joinWithToken(c.issueJoinToken(cl))
+		c.awaitGossip(cl, 4)
 	})
 }
 
@@ -120,6 +172,17 @@ func TestKeyRotation(t *testing.T) {
 		succeeds(v1.RotateRetire, v1.RotationIdle)
 		c.joinWithToken(c.issueJoinToken(cl)) // this node replays the retired keys from the log
 		c.awaitGossip(cl, 5)
+		if tokens, err := cl.JoinTokens(t.Context()); err != nil || len(tokens) != 1 || tokens[0].Obstacle != "its CA was retired" {
+			t.Errorf("the cluster has the join tokens %+v (%v)", tokens, err)
+		}
+		page, err := cl.Activity(t.Context(), v1.ActivityQuery{Scope: "/providers/Loggia.Cluster/keys"})
+		c.require(err)
+		oldCA := "CA " + keys.CAs[0].Fingerprint[:16]
+		for _, note := range []string{"CA " + keys.CAs[1].Fingerprint[:16] + ": activate", oldCA + ": retire", "gossip key: abort"} {
+			if !slices.ContainsFunc(page.Value, func(e gallery.Event) bool { return e.Note == note }) {
+				t.Errorf("the activity log lacks %q: %+v", note, page.Value)
+			}
+		}
 		late := c.spareMachine(staleToken)
 		world := node.World{Network: port.Network{Dial: late.host.Dial}}
 		_, err = node.StartIn(t.Context(), world, late.conf, "simulated", slog.New(slog.DiscardHandler))

@@ -109,7 +109,11 @@ const renewAdvice = "If the node has tls.cert_file, renew that file and reload. 
 
 // ConnectionAdvice classifies a failure to reach a node, and says what to do about it.
 func ConnectionAdvice(err error) (check, advice string) {
+	var invalid x509.CertificateInvalidError
 	switch {
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil && invalid.Cert.IsCA:
+		return "certificate", "Check this machine's clock. If the cluster's CA has expired, pass ca.crt from a running node's " +
+			"data directory with --cacert or LOGGIA_CACERT, and rotate the CA: see docs/operations/certificates.md#the-ca-has-expired"
 	case errors.As(err, new(x509.HostnameError)):
 		return "certificate", "Use a name in the certificate, or add this one to hosts in the node's configuration and reload."
 	case errors.As(err, new(x509.CertificateInvalidError)):
