@@ -123,6 +123,15 @@ func (n *Node) certificateFor(hello *tls.ClientHelloInfo) *tls.Certificate {
 	if cert := n.reloaded.apiCert.Load(); cert != nil && cert.Serves(hello.ServerName, n.credentials.Current().Cert.Leaf) {
 		return &cert.Certificate
 	}
+	return n.exposedCACertificate()
+}
+
+// exposedCACertificate returns nil unless the active CA is exposed. The certificate is not stored, and a client can connect
+// before renewAtStart has issued it.
+func (n *Node) exposedCACertificate() *tls.Certificate {
+	if ca := n.credentials.Keyring().CA.Active; ca != nil && ca.Exposed && n.credentials.ClientCertificate() == nil {
+		_ = n.credentials.Update(nil, hosts(*n.reloaded.options.Load())) // maintainCertificates reports a failure
+	}
 	return n.credentials.ClientCertificate()
 }
 
