@@ -78,7 +78,7 @@ func TestEndOfANodeJoinToken(t *testing.T) {
 		{"revoked", true, func(f joinFixture, _ *gallery.Creator) {
 			f.Must(nil, f.Services.Cluster.RevokeJoinToken(f.Operator, f.token))
 		}},
-		{"expired at", true, func(joinFixture, *gallery.Creator) { time.Sleep(time.Hour) }},
+		{"expired at", true, func(joinFixture, *gallery.Creator) { <-time.After(time.Hour) }},
 		{"restored", true, func(f joinFixture, _ *gallery.Creator) { f.Apply(&command.ClusterSetGeneration{Generation: 9}) }},
 		{"CA was retired", true, func(f joinFixture, _ *gallery.Creator) { f.rotateCA() }},
 		{"creator", false, func(f joinFixture, c *gallery.Creator) { f.Apply(&command.AccessTokenDelete{ID: c.Token}) }},
