@@ -29,6 +29,7 @@ type situation struct {
 	inboundLimit bool      // one bandwidth limit covers all links from other regions
 	packsWanted  bool      // some work waits for the pool of packs
 	otherNodes   []int     // the number of leases of each other live node of the region
+	lowerNodes   []int     // the same for those among them that have a lower ID, and so win a tie
 }
 
 // decision is the output of decide. Each waiting replica is in either start or waits, in the order of the queue.
@@ -154,7 +155,7 @@ func (p *planner) visitWaiting(r *demand) {
 	if why == noWait {
 		victim, why = p.findRoom(r)
 	}
-	if why == noWait && p.leavesToOthers(r) {
+	if why == noWait && p.leavesToOthers(r, victim) {
 		why = waitOtherNode
 	}
 	if why == noWait {
@@ -443,15 +444,17 @@ func (p *planner) leastUrgent(match func(*demand) bool) (last *demand) {
 	return last
 }
 
-// leavesToOthers reports whether another node of the region should get the chance to start r.
-func (p *planner) leavesToOthers(r *demand) bool {
+// leavesToOthers reports whether another node of the region should get the chance to start r. Equally busy nodes
+// would each stop a victim, which loses its data in transit, although only one of them gets the lease.
+func (p *planner) leavesToOthers(r, victim *demand) bool {
 	switch {
 	case r.leased || len(p.otherNodes) == 0:
 		return false
 	case r.handOver:
 		return r.offered < blockedHandoffDelay || slices.Max(p.otherNodes) > 0
 	}
-	return r.offered < handoffDelay && slices.Min(p.otherNodes) < len(p.jobs)
+	losesTie := victim != nil && slices.Contains(p.lowerNodes, len(p.jobs))
+	return r.offered < handoffDelay && (slices.Min(p.otherNodes) < len(p.jobs) || losesTie)
 }
 
 // stopJob stops a job, or takes back its start if that is part of this decision.

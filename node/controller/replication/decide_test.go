@@ -112,6 +112,7 @@ func TestDecide(t *testing.T) {
 		first     = ": after the region's first replica, to copy it locally"
 	)
 	usual, small, limited := situation{}, situation{maxJobs: 2}, situation{inboundLimit: true}
+	secondOfTwo := situation{maxJobs: 2, otherNodes: []int{2}, lowerNodes: []int{2}}
 	contended := situation{packsWanted: true}
 	idleNode, busyNode := situation{otherNodes: []int{0}}, situation{otherNodes: []int{2}}
 	for _, c := range []struct {
@@ -250,6 +251,10 @@ func TestDecide(t *testing.T) {
 		{"local copies start together", usual, "a here, a here slot2", "start a; start a"},
 
 		{"a less busy node gets its chance", idleNode, "a w, b w, c w offered", "start a; start c; b" + left},
+		{"of two full nodes, one makes room", situation{maxJobs: 2, otherNodes: []int{2}},
+			"a w twin runs, b w alien runs, c w small release", "stop b; start c"},
+		{"and the other waits for it", secondOfTwo, "a w twin runs, b w alien runs, c w small release", "c" + left},
+		{"but not for long", secondOfTwo, "a w twin runs, b w alien runs, c w small release offered", "stop b; start c"},
 		{"a blocked node releases its lease", idleNode, "a s stalls down handover", "evict a"},
 		{"it waits for a busy node", busyNode, "a s down handover offered", "a" + left},
 		{"but not for one that does nothing", idleNode, "a s down handover offered", "start a"},

@@ -64,7 +64,11 @@ func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
 	for _, n := range v.Nodes(l.o.Region) {
 		if n.ID != l.o.Self && n.Seat != gallery.SeatWitness && l.o.Nodes.Alive(n.ID) {
 			o.others = append(o.others, n.ID)
-			s.otherNodes = append(s.otherNodes, len(v.ReplicasOfNode(n.ID)))
+			leases := len(v.ReplicasOfNode(n.ID))
+			s.otherNodes = append(s.otherNodes, leases)
+			if n.ID < l.o.Self {
+				s.lowerNodes = append(s.lowerNodes, leases)
+			}
 		}
 	}
 
