@@ -52,12 +52,16 @@ func (s *Survivor) CheckLeaderless(ctx context.Context, network port.Network, p 
 	if len(running) == 0 {
 		return ctx.Err()
 	}
+	advice := "Start this node again, and run `loggia doctor` against that one. To give that cluster up, stop its nodes. " +
+		"With --force, it keeps running unless this node is one of its voters and has all of its changes"
+	if p.NewSecrets != nil { // the two clusters share no secret, so neither can stop or report the other
+		advice = "Stop all nodes that you control. Add --force only if the rest are stolen, because they keep running " +
+			"with the old secrets, and no problem reports them"
+	}
 	return &gallery.Error{
 		Kind: gallery.ErrNotAllowed,
-		Message: fmt.Sprintf("the cluster still has a leader, according to %s, and a recovery would create a second one. Start this "+
-			"node again, and run `loggia doctor` against that one. To give that cluster up, stop its nodes. With --force, "+
-			"it keeps running unless this node is one of its voters and has all of its changes",
-			strings.Join(running, ", ")),
+		Message: fmt.Sprintf("the cluster still has a leader, according to %s, and a recovery would create a second one. %s",
+			strings.Join(running, ", "), advice),
 	}
 }
 

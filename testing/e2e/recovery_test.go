@@ -115,6 +115,7 @@ func TestRecovery(t *testing.T) {
 			return nil
 		})
 		d.fails(t, 5, []string{"still has a leader", "--force"}, recover("e", "--lost", "a,d", "--yes")...)
+		d.fails(t, 5, []string{"Stop all nodes", "keep running with the old secrets"}, recover("e", "--new-secrets", "--yes")...)
 		d.ok(t, recover("e", "--lost", "a,d", "--yes", "--force")...)
 	})
 }
