@@ -130,16 +130,19 @@ func (d *defragmenter) endExtent() error {
 	if !l.scattered(d.first.Leases) {
 		return nil
 	}
-	own, bytes := toMove(own, l)
-	if slices.ContainsFunc(own, func(c located) bool { return d.damaged(c.In()) }) {
+	moved, bytes := toMove(own, l, d.first.Leases)
+	if !affordable(own, l, bytes, d.first.Leases) {
+		return nil
+	}
+	if slices.ContainsFunc(moved, func(c located) bool { return d.damaged(c.In()) }) {
 		d.report.Obstacle = Unreadable
 		return nil
 	}
-	if err := d.admit(len(own), bytes); err != nil {
+	if err := d.admit(len(moved), bytes); err != nil {
 		return err
 	}
 	if d.Compact {
-		return d.copyExtent(own)
+		return d.copyExtent(moved)
 	}
 	d.report.Defragmented += bytes
 	return nil

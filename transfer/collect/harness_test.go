@@ -40,6 +40,7 @@ type harness struct {
 	space        collect.Space // Options.Defragment
 	current      []string      // names of disks
 	collections  []uint64      // epochs
+	lastBuild    uint64        // the epoch of an aged disk's publish
 	uncompressed bool          // the frames that a run creates
 
 	condemned struct {

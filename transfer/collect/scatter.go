@@ -21,8 +21,8 @@ const (
 	toleratedBytes = 0.12
 	// settledTolerance multiplies both for an extent that no publish or replication has changed since it was laid out.
 	settledTolerance = 3
-	// gatheredTolerance multiplies both for what may remain if only the fragments of an extent are rewritten.
-	gatheredTolerance = 0.8
+	// partialTolerance multiplies both for what may remain if only a part of an extent is rewritten.
+	partialTolerance = 0.95
 	// suspectTolerance multiplies both for the first, inexact measurement.
 	suspectTolerance = 0.85
 	// A smaller gain is not worth a rewrite. An extent may also share the frames at its two ends with its neighbors.
@@ -30,8 +30,14 @@ const (
 	edgeFrames = 2
 )
 
-// A fragment is a chunk in a pack that has less than 1/fragmentShare of the extent.
+// A pack has little of an extent below 1/fragmentShare of its bytes.
 const fragmentShare = 16
+
+// More than 1/smallRewriteShare of an extent is rewritten only once buildsPerRewrite builds have added to it.
+const (
+	smallRewriteShare = 4
+	buildsPerRewrite  = 3
+)
 
 // layout is the cost of reading some chunks in disk order, for a reader that caches frames.
 type layout struct {
@@ -119,32 +125,78 @@ func (l layout) exceeds(factor float64) bool {
 	return manyReads || manyBytes
 }
 
-// toMove returns the chunks to rewrite of a scattered extent with the layout l, and their stored bytes. These are only the
-// fragments if gathering them is enough, as it is after many small changes, and otherwise all.
-func toMove(chunks []located, l layout) ([]located, int64) {
-	usedOf := map[index.Pack]int64{}
-	for i := range chunks {
-		usedOf[chunks[i].In()] += chunks[i].share()
-	}
-	var fragments, others []located
-	var length int
-	for _, c := range chunks {
-		if usedOf[c.In()]*fragmentShare < l.used {
-			fragments = append(fragments, c)
-			length += int(c.Length)
-		} else {
-			others = append(others, c)
+// toMove returns the chunks to rewrite of a scattered extent with the layout l, and their stored bytes. It takes the first
+// choice that is enough: the fragments, all but the last build's chunks, or all.
+//
+// What the last build has changed is likely to change again, as the directories of a rebuilt file system do. Mixed with the
+// other chunks, it would leave garbage in the new frames after one more build.
+func toMove(chunks []located, l layout, collections map[uint64]bool) ([]located, int64) {
+	older := func(c *located) bool { return c.Epoch != l.newest || collections[l.newest] }
+	fragmented := fragmentedPacks(chunks, l)
+	isFragment := func(c *located) bool { return older(c) && fragmented[c.In()] }
+	for _, moves := range []func(*located) bool{isFragment, older} {
+		var moved, left []located
+		var length int
+		for i := range chunks {
+			if c := &chunks[i]; moves(c) {
+				moved = append(moved, *c)
+				length += int(c.Length)
+			} else {
+				left = append(left, *c)
+			}
+		}
+		after := layoutOf(left, len(left))
+		bytes := l.used - after.used
+		after.reads += min(length/frame.DefaultTarget+1, l.windows)
+		after.read += bytes
+		after.windows, after.used = l.windows, l.used
+		after.share = l.share
+		if len(moved) > 0 && !after.exceeds(partialTolerance) {
+			return moved, bytes
 		}
 	}
+	return chunks, l.used
+}
 
-	after := layoutOf(others, len(others))
-	moved := l.used - after.used
-	after.windows, after.used = l.windows, l.used
-	after.share = l.share
-	after.reads += length/frame.DefaultTarget + 1
-	after.read += moved
-	if len(fragments) == 0 || after.exceeds(gatheredTolerance) {
-		return chunks, l.used
+// affordable reports whether so many bytes of an extent may be rewritten now. An image that changes much in every build
+// would otherwise be copied after each.
+func affordable(chunks []located, l layout, bytes int64, collections map[uint64]bool) bool {
+	if bytes*smallRewriteShare <= l.used || l.exceeds(settledTolerance) {
+		return true
 	}
-	return fragments, moved
+	usedOf := map[uint64]int64{} // by epoch
+	var main uint64
+	for i := range chunks {
+		epoch := chunks[i].Epoch
+		usedOf[epoch] += chunks[i].share()
+		if usedOf[epoch] > usedOf[main] {
+			main = epoch
+		}
+	}
+	builds := 0
+	for epoch := range usedOf {
+		if epoch > main && !collections[epoch] {
+			builds++
+		}
+	}
+	return builds >= buildsPerRewrite
+}
+
+// fragmentedPacks returns the packs that have little of an extent, or whose frames it uses to less than half.
+func fragmentedPacks(chunks []located, l layout) map[index.Pack]bool {
+	used, read := map[index.Pack]int64{}, map[index.Pack]int64{}
+	seen := map[frameKey]bool{}
+	for i := range chunks {
+		c := &chunks[i]
+		used[c.In()] += c.share()
+		if key := frameOf(c.Location); !seen[key] {
+			seen[key] = true
+			read[c.In()] += int64(c.FrameStored)
+		}
+	}
+	fragmented := map[index.Pack]bool{}
+	for p, bytes := range used {
+		fragmented[p] = bytes*fragmentShare < l.used || 2*bytes < read[p]
+	}
+	return fragmented
 }
