@@ -57,6 +57,7 @@ type upkeep struct{ written, stored, rewrites int64 }
 func newSite(ctx context.Context, o options, dir string, defragment bool, regions ...string) (_ *site, err error) {
 	s := &site{options: o, dir: dir, regions: regions, upkeep: map[string]*upkeep{}, meters: map[string]*meter{}}
 	s.cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: o.loggia, Dir: dir, Regions: []string{control},
+		RTT:      100 * time.Millisecond, // without Networks, it only makes heartbeats rarer
 		LogLevel: "warn", Config: fmt.Sprintf(nodeConfig, defragment, max(o.mib/6, 8))})
 	if err != nil {
 		return nil, err
