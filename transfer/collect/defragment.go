@@ -37,6 +37,8 @@ const (
 	samplesPerExtent = 32
 	// maxDefragmentedChunks is about 100 GB. The rest of maxMovedChunks is for the packs that they leave mostly dead.
 	maxDefragmentedChunks = 4 << 20
+	// compactionCost is the most that compaction writes to free 1 byte of old copies, given maxLiveShare.
+	compactionCost = 4
 )
 
 // errEnough ends the walk of the current disks at a limit.
@@ -203,14 +205,14 @@ func (d *defragmenter) preferredCopies(chunks []located) ([]located, error) {
 	return d.locate(d.view.Without(func(p index.Pack) bool { return !packs[p] }), ids)
 }
 
-// admit charges an extent to the run's limits, or returns errEnough. It leaves as much space again for compacting the old
-// packs.
+// admit charges an extent to the run's limits, or returns errEnough. It leaves space for compacting the old packs,
+// which the old copies can force whatever the space.
 func (d *defragmenter) admit(chunks int, bytes int64) error {
 	if !d.asked {
 		d.asked = true
 		d.spare = d.Defragment.SpareBytes(d.ctx)
 	}
-	switch wanted := d.report.Defragmented + 2*bytes; {
+	switch wanted := bytes + compactionCost*(d.report.Defragmented+bytes); {
 	case d.defragmented >= maxDefragmentedChunks:
 		d.report.Obstacle = RunLimit
 	case d.spare < wanted:
