@@ -74,7 +74,13 @@ func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
 
 	histories := map[gallery.ReplicaKey]*history{}
 	for _, row := range v.ReplicasOfRegion(l.o.Region) {
-		if row.Whole() || state.PauseOf(v, row) != nil {
+		if row.Whole() {
+			continue
+		}
+		if state.PauseOf(v, row) != nil {
+			if old := l.histories[row.Key]; old != nil {
+				histories[row.Key] = &history{receipts: old.receipts} // its packs outlast the pause
+			}
 			continue
 		}
 		histories[row.Key] = cmp.Or(l.histories[row.Key], &history{})
