@@ -168,7 +168,7 @@ func TestDefragmentationComesToRest(t *testing.T) {
 		var stable string
 		rewrites := 0
 		for build := range scale.Of(8, 30) {
-			base = g.rebuild(base, 6)
+			base = g.rebuild(base, 12)
 			g.current = nil
 			for image := range own {
 				if build == 0 {
@@ -198,6 +198,9 @@ func TestDefragmentationComesToRest(t *testing.T) {
 			}
 			if g.rnd.IntN(2) == 0 {
 				g.merge(g.rnd.Perm(len(g.Live))[:2])
+			}
+			if build < 5 { // a reframed model has very large frames, which hide scatter, so it first ages without compaction
+				continue
 			}
 			if g.mustCollect().Defragmented > 0 {
 				rewrites++
