@@ -19,6 +19,7 @@ func must[T any](value T, err error) T {
 }
 
 func classicKey() (public, private string) {
+	//lint:ignore SA1019 age-keygen creates such keys by default, and age before 1.3 reads no other kind
 	key := must(age.GenerateX25519Identity())
 	return key.Recipient().String(), key.String()
 }
