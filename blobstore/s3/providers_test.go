@@ -89,7 +89,7 @@ func TestEveryMethodMeetsTheProviders(t *testing.T) {
 	tested := []string{
 		"Put", "Get", "Stat", "List", "Delete", "Copy", "Capacity", "PutIfAbsent", "Link", // the probe, and the conformance suite
 		"PutChecksum", "Time", "ExpiryRules", "Warnings", // the probe
-		"Upload", "OpenObject", // TestProviders
+		"Upload", "OpenObject", "KeepsDeleted", // TestProviders
 		"Close", "SetCredentials", // no request
 	}
 	for method := range reflect.TypeFor[*Store]().Methods() {
@@ -127,6 +127,10 @@ func TestProviders(t *testing.T) {
 			complete := found.ConditionalPut && found.ServerCopy && found.Links && found.Checksum != blobstore.ChecksumNone
 			if err != nil || !complete || len(found.Warnings) > 0 {
 				t.Errorf("the probe found %+v, %v", found, err)
+			}
+			locked := strings.HasPrefix(name, "Object Lock") || name == "all at once"
+			if keeps, err := s.KeepsDeleted(t.Context()); err != nil || keeps && !locked {
+				t.Errorf("KeepsDeleted returned %v, %v", keeps, err)
 			}
 			sizes := []int{0, 7}
 			if name == "all at once" || name == "throttling" {
