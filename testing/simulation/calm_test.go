@@ -279,11 +279,11 @@ func TestCalmQueueAfterARestart(t *testing.T) {
 func TestCalmInterruptedBuildKeepsItsPlace(t *testing.T) {
 	withCalm(t, 74, [][]string{{"a1", "b1"}}, func(c *calm) {
 		d := c.beginDayOn("a", "b", func(d *day) {
-			d.stageSuccessiveBuilds()
-			d.limitLink()
+			d.stageSuccessiveBuilds(2 * buildSize)
+			d.shapeLink()
 		})
 		d.startWork()
-		c.pause(42, 42)
+		c.pause(22, 22)
 		end := c.restart(c.nodes[0])
 		c.pause(57, 57)
 		end()

@@ -75,12 +75,12 @@ func unrelatedBuilds(d *day) {
 
 func successiveBuilds(d *day) {
 	d.note("WORK: 3 builds that share most data")
-	d.stageSuccessiveBuilds()
+	d.stageSuccessiveBuilds(buildSize * 2 / 3)
 	d.slowLink()
 }
 
-func (d *day) stageSuccessiveBuilds() {
-	image, shared := d.newImage(), d.newData(buildSize*2/3)
+func (d *day) stageSuccessiveBuilds(sharedSize int) {
+	image, shared := d.newImage(), d.newData(sharedSize)
 	for range 3 {
 		d.stage(image, slices.Concat(shared, d.newData(buildSize/18)))
 	}
@@ -154,8 +154,12 @@ func (d *day) inbound() (bytes, links int64) {
 func (d *day) slowLink() {
 	if d.oneIn(2) {
 		d.limitLink()
-		return
+	} else {
+		d.shapeLink()
 	}
+}
+
+func (d *day) shapeLink() {
 	d.note("the link is slow")
 	shape := func(s simnet.Shape) {
 		for _, from := range d.nodesOf(d.from) {
