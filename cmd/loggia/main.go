@@ -7,11 +7,11 @@ import (
 	"os"
 	"runtime/debug"
 
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/internal/root"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/internal/logqueue"
 )
 

@@ -1,2 +1,2 @@
-// Package terminal prepares a terminal for escape sequences.
+// Package terminal detects a terminal, and prepares it for escape sequences.
 package terminal

@@ -42,7 +42,7 @@ var owners = []owner{
 	{"filippo.io/age", []string{"internal/agefile"}, "one place decides which keys are accepted, and keeps them out of errors"},
 	{"golang.org/x/oauth2", []string{"api/login"}, "the client has one implementation of user login"},
 	{"github.com/spf13/cobra", []string{"cmd/loggia/internal"}, "only the CLI handles flags"},
-	{"golang.org/x/term", []string{"cmd/loggia/internal"}, "only the CLI uses the terminal"},
+	{"golang.org/x/term", []string{"cmd/loggia/internal", "internal/terminal"}, "only the CLI and its progress bars use the terminal"},
 	{"go.yaml.in/yaml/v3", []string{"internal/strictyaml", "node/config", "cmd/loggia/internal"}, "files are read by strictyaml and printed by the command"},
 }
 

@@ -5,12 +5,12 @@ import (
 	"fmt"
 
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/imagefile"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/pullcmd"
-	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/internal/clierr"
 )
 
@@ -32,9 +32,9 @@ func (c *Client) Publish(ctx context.Context, file, name string, o PublishOption
 	if err != nil {
 		return v1.Version{}, err
 	}
-	var flags imagefile.InputFlags
+	var flags imagefile.Input
 	if o.Checksum != "" {
-		if err := flags.Checksum.Set(o.Checksum); err != nil {
+		if flags.Checksum, err = imagefile.ParseChecksum(o.Checksum); err != nil {
 			return v1.Version{}, clierr.Usagef("--checksum: %w", err)
 		}
 	}
@@ -57,12 +57,12 @@ func (c *Client) Publish(ctx context.Context, file, name string, o PublishOption
 }
 
 func (c *Client) newVersion(ctx context.Context, name string, o PublishOptions) (v v1.Version, err error) {
-	n, err := input.SplitName(name, 3)
+	n, err := param.SplitName(name, 3)
 	if err != nil {
 		return v, err
 	}
 	v = v1.Version{Gallery: n[0], Image: n[1], Name: n[2], Tags: o.Tags, ExcludeFromLatest: o.ExcludeFromLatest}
-	if v.TargetRegions, err = input.ParseRegions(o.Regions); err != nil || o.EncryptionSet == "" {
+	if v.TargetRegions, err = param.ParseRegions(o.Regions); err != nil || o.EncryptionSet == "" {
 		return v, err
 	}
 	set, err := c.settings.Scope.GetEncryptionSet(ctx, c.api, o.EncryptionSet)
@@ -73,7 +73,7 @@ func (c *Client) newVersion(ctx context.Context, name string, o PublishOptions) 
 // Wait returns when a version is complete in the given regions, or in all its regions if none is given. It fails with
 // ErrReplication once a region has failed and the others are done. The cluster keeps retrying, also after ctx has ended.
 func (c *Client) Wait(ctx context.Context, name string, regions ...string) error {
-	n, err := input.SplitName(name, 3)
+	n, err := param.SplitName(name, 3)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,8 @@ func (c *Client) Wait(ctx context.Context, name string, regions ...string) error
 	if err != nil {
 		return err
 	}
-	return statuscmd.WaitForRegions(ctx, c.ui, c.api, v, regions)
+	_, err = replication.Wait(ctx, c.api, v, replication.Goal{All: len(regions) == 0, Regions: regions}, replication.Options{Log: c.ui})
+	return err
 }
 
 // PullOptions select a disk and say how it is written.
@@ -95,7 +96,7 @@ type PullOptions struct {
 // Pull writes a disk to a file or a block device, verifies every byte, and returns the version that it got. The last part
 // of name may also be latest or a channel. A repeated call resumes the download.
 func (c *Client) Pull(ctx context.Context, name, file string, o PullOptions) (v1.Version, error) {
-	n, err := input.SplitName(name, 3)
+	n, err := param.SplitName(name, 3)
 	if err != nil {
 		return v1.Version{}, err
 	}

@@ -9,12 +9,13 @@ import (
 	"context"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/internal/clierr"
 )
 
@@ -53,18 +54,10 @@ func Connect(ctx context.Context, o Options) (*Client, error) {
 	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, cancel)()
 	c := &Client{ui: &output.Printer{Out: os.Stdout, Err: serialized(o.Log)}, cancel: cancel}
-	c.settings = &connection.Settings{UI: c.ui, Agent: "loggia-sdk", Context: life}
-	err := c.settings.SetFlags(map[string]string{
-		"context":        o.Context,
-		"address":        strings.Join(o.Addresses, ","),
-		"token":          o.Token,
-		"cacert":         o.CACert,
-		"subscription":   o.Subscription,
-		"resource-group": o.ResourceGroup,
-	})
-	if err == nil {
-		c.api, err = c.settings.Client()
-	}
+	c.settings = connection.New(life, c.ui, "loggia-sdk")
+	c.settings.Choose(o.choices())
+	var err error
+	c.api, err = c.settings.Client()
 	if err != nil {
 		cancel()
 		return nil, err
@@ -101,4 +94,24 @@ func (l *lockedWriter) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.w.Write(p)
+}
+
+func (o Options) choices() connection.Choices {
+	given := func(value string) *string {
+		if value == "" {
+			return nil
+		}
+		return &value
+	}
+	choices := connection.Choices{
+		Context:       given(o.Context),
+		Token:         given(o.Token),
+		CACert:        given(o.CACert),
+		Subscription:  given(o.Subscription),
+		ResourceGroup: given(o.ResourceGroup),
+	}
+	if strings.Join(o.Addresses, ",") != "" {
+		choices.Addresses = new(slices.Clone(o.Addresses))
+	}
+	return choices
 }

@@ -15,9 +15,9 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/lookup"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clientsecret"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -313,7 +313,7 @@ func keyCommand(env *cli.Env) *cobra.Command {
 			Short: "Add a public key from a JWK file",
 			Args:  cobra.ExactArgs(3),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-				b, err := input.ReadFile(args[2], maxKeyFile)
+				b, err := param.ReadFile(args[2], maxKeyFile)
 				if err != nil {
 					return err
 				}

@@ -12,9 +12,9 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )
@@ -80,7 +80,7 @@ provider. Issuer, subject and audience must equal the token's claims. A credenti
 		}
 
 		if ca != "" {
-			r.CACert, err = input.ParseFile("--issuer-ca", ca, func(text []byte) (string, error) {
+			r.CACert, err = param.ParseFile("--issuer-ca", ca, func(text []byte) (string, error) {
 				if len(text) == 0 {
 					return "", errors.New("must hold a certificate in PEM")
 				}
@@ -88,7 +88,7 @@ provider. Issuer, subject and audience must equal the token's claims. A credenti
 			})
 		}
 		if jwks != "" && err == nil {
-			r.JWKS, err = input.ParseFile("--jwks", jwks, func(text []byte) (set json.RawMessage, err error) {
+			r.JWKS, err = param.ParseFile("--jwks", jwks, func(text []byte) (set json.RawMessage, err error) {
 				if err := json.Unmarshal(text, &set); err != nil {
 					return nil, fmt.Errorf("must be a JWK set in JSON: %w", err)
 				}

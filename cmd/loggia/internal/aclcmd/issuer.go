@@ -14,6 +14,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/doctor"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
@@ -60,7 +61,7 @@ func (i *issuerFlags) readCA() error {
 	if i.caFile == "" {
 		return nil
 	}
-	pem, err := input.ReadFile(i.caFile, maxKeyFile)
+	pem, err := param.ReadFile(i.caFile, maxKeyFile)
 	i.CACert = string(pem)
 	if err == nil && len(pem) == 0 {
 		return clierr.Usagef("--issuer-ca: %s is empty; it must hold a certificate in PEM", i.caFile)

@@ -13,16 +13,16 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/internal/textinput"
 )
 
@@ -45,7 +45,7 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 
 	var q v1.ActivityQuery
 	f := cmd.Flags()
-	arm.AddScopeFlag(f)
+	input.AddScopeFlag(f)
 	f.StringVar(&q.Caller, "caller", "", "only events of this principal or token, by name or id")
 	f.StringVar(&q.Status, "status", "", "only Succeeded, Failed or Accepted events")
 	f.StringVar(&q.Category, "category", "", "only Administrative (writes), Security (denied) or DataAccess (downloads) events")
@@ -68,7 +68,7 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 		case *until != "" && (*follow || q.Until.Before(q.Since)):
 			return clierr.Usagef("--until must be later than --since, and cannot be combined with --follow")
 		case len(args) > 0 || f.Changed("scope") || env.Conn.Scope != arm.Scope{}:
-			if q.Scope, err = env.Conn.Scope.TargetID(cmd, cl, args); err != nil {
+			if q.Scope, err = input.TargetID(&env.Conn.Scope, cmd, cl, args); err != nil {
 				return err
 			}
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
@@ -51,7 +50,7 @@ func activityExportList(env *cli.Env) *cobra.Command {
 		Example: "  loggia activity export list --cluster",
 	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		request, err := arm.DiagnosticRequest(cmd, cl, http.MethodGet, nil)
+		request, err := input.DiagnosticRequest(cmd, cl, http.MethodGet, nil)
 		if err != nil {
 			return err
 		}
@@ -83,7 +82,7 @@ func activityExportCreate(env *cli.Env) *cobra.Command {
 			logs = append(logs, map[string]any{"category": category, "enabled": true})
 		}
 
-		request, err := arm.DiagnosticRequest(cmd, cl, http.MethodPut, args)
+		request, err := input.DiagnosticRequest(cmd, cl, http.MethodPut, args)
 		if err != nil {
 			return err
 		}
@@ -105,7 +104,7 @@ func activityExportDelete(env *cli.Env) *cobra.Command {
 		Example: "  loggia activity export delete audit",
 	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		request, err := arm.DiagnosticRequest(cmd, cl, http.MethodDelete, args)
+		request, err := input.DiagnosticRequest(cmd, cl, http.MethodDelete, args)
 		if err != nil {
 			return err
 		}

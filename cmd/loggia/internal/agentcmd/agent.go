@@ -15,9 +15,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/internal/journal"
-	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/internal/clierr"
+	"loggia/internal/progress"
+	"loggia/internal/terminal"
 )
 
 // connectionFlags are the global flags that the agent's file and a join token replace.
@@ -53,7 +53,7 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		var board *progress.Board
 		defer env.BecomeDaemon(cmd)()
 		logOutput := env.UI.Err
-		if output.IsTerminal(logOutput) {
+		if terminal.IsTerminal(logOutput) {
 			board = progress.NewTransient(logOutput)
 			defer board.Close()
 			logOutput = board

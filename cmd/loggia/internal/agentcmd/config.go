@@ -22,12 +22,12 @@ import (
 	"loggia/agent/driver"
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/hostfs"
 	"loggia/internal/lazyregexp"
+	"loggia/internal/progress"
 	"loggia/internal/signature"
 	"loggia/internal/strictyaml"
 	"loggia/internal/textinput"
@@ -333,7 +333,7 @@ func parseFollow(text string) (galleryName, image, channel string, err error) {
 
 func (c imageConfig) loadTrust(pos strictyaml.Position, base string, image *agent.Image) (err error) {
 	image.Trust.SignedAs = c.SignedAs
-	if _, err := input.SplitName(c.SignedAs, 2); c.SignedAs != "" && (err != nil || c.VerifyKey == nil) {
+	if _, err := param.SplitName(c.SignedAs, 2); c.SignedAs != "" && (err != nil || c.VerifyKey == nil) {
 		return pos.At("signed_as").Errorf("must be GALLERY/IMAGE, and needs verify_key")
 	}
 	if c.VerifyKey == nil && !hasKey(pos, "verify_key") {
@@ -342,7 +342,7 @@ func (c imageConfig) loadTrust(pos strictyaml.Position, base string, image *agen
 	if c.VerifyKey == nil || *c.VerifyKey == "" || strings.Contains(*c.VerifyKey, "-----") {
 		return pos.At("verify_key").Errorf("must be the path of a file with public keys in PEM")
 	}
-	if image.Trust.Keys, err = input.ParseFile("file", relativeTo(base, *c.VerifyKey), signature.ParsePublicKeys); err != nil {
+	if image.Trust.Keys, err = param.ParseFile("file", relativeTo(base, *c.VerifyKey), signature.ParsePublicKeys); err != nil {
 		return pos.At("verify_key").Errorf("%v", err)
 	}
 	return nil

@@ -13,13 +13,13 @@ import (
 
 	"loggia/agent"
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/imagefile"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/transfer/chunk"
 	"loggia/transfer/known"
 	"loggia/transfer/pace"
@@ -61,10 +61,10 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 	nodes := known.NewRecorder()
 	o := pull.Options{Root: root, Out: q.Path, TempDir: filepath.Dir(q.Path), Deltas: pull.DeltasAuto, Nodes: nodes.Put}
 	o.Budget = q.Budget
-	format := imagefile.OutputFlags{Format: string(q.Format)}
+	format := imagefile.Output{Format: string(q.Format)}
 	format.Apply(&o, q.Version, root)
 
-	log := d.log.With("image", q.Gallery+"/"+q.Image, "version", q.Version.Name, "disk", describe.DiskName(q.Disk.LUN))
+	log := d.log.With("image", q.Gallery+"/"+q.Image, "version", q.Version.Name, "disk", param.DiskName(q.Disk.LUN))
 	if q.Seed.Path != "" {
 		if err := d.openSeed(ctx, q.Seed, &o); err != nil {
 			log.Warn("downloading without a seed", "error", err)
@@ -111,7 +111,7 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 func downloadName(q agent.Download) string {
 	name := q.Gallery + "/" + q.Image + "/" + q.Version.Name
 	if q.Disk.LUN != gallery.LUNOS {
-		name += " disk " + describe.DiskName(q.Disk.LUN)
+		name += " disk " + param.DiskName(q.Disk.LUN)
 	}
 	return name
 }

@@ -24,11 +24,12 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/hosttoken"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
 	"loggia/internal/clierr"
@@ -82,7 +83,7 @@ it proves the credential, and fails if the flags disagree with the file.`,
 			}
 		}
 
-		if j.token, err = input.ParseFile("--token-file", *tokenFile, hosttoken.Parse); err != nil {
+		if j.token, err = param.ParseFile("--token-file", *tokenFile, hosttoken.Parse); err != nil {
 			return err
 		}
 		if j.wanted, err = configOfFlags(*follow, *driverName, *settings); err != nil {

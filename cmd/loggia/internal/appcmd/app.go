@@ -13,13 +13,14 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/gallerycmd"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/pullcmd"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/printable"
@@ -27,7 +28,7 @@ import (
 
 // appName splits GALLERY/APP[/VERSION] into n parts, and adds the @ that marks an application in the API.
 func appName(arg string, n int) ([]string, error) {
-	p, err := input.SplitName(arg, n)
+	p, err := param.SplitName(arg, n)
 	if err != nil {
 		return nil, err
 	}
@@ -214,10 +215,10 @@ func appPull(env *cli.Env) *cobra.Command {
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
 	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
 	_ = cmd.MarkFlagRequired("output")
-	as := imagefile.OutputFlags{Format: string(diskformat.OutputRaw)}
-	as.AddForce(cmd)
-	var verify trust.Flags
-	verify.Add(cmd)
+	as := imagefile.Output{Format: string(diskformat.OutputRaw)}
+	input.AddForceFlag(cmd, &as)
+	var verify trust.Options
+	input.AddTrustFlags(cmd, &verify)
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[0], 3)
@@ -237,7 +238,7 @@ func appPull(env *cli.Env) *cobra.Command {
 		if config {
 			which = gallery.LUNConfig
 		}
-		return pullcmd.Download(cmd.Context(), env.UI, cl, v, pullcmd.Target{Disk: describe.DiskName(which), Out: out, Format: as})
+		return pullcmd.Download(cmd.Context(), env.UI, cl, v, pullcmd.Target{Disk: param.DiskName(which), Out: out, Format: as})
 	})
 	return cmd
 }

@@ -16,20 +16,21 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/gallerycmd"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
 	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/transfer/pull"
 )
 
@@ -43,7 +44,7 @@ type agentFlags struct {
 	dir       string
 	timeout   time.Duration
 	keepGoing bool
-	verify    trust.Flags
+	verify    trust.Options
 }
 
 func addStateDirFlag(cmd *cobra.Command, dir *string) {
@@ -51,7 +52,7 @@ func addStateDirFlag(cmd *cobra.Command, dir *string) {
 	if runtime.GOOS == "windows" { // unlike ProgramData, other users cannot write here
 		fallback = filepath.Join(os.Getenv("ProgramFiles"), "loggia-apps")
 	}
-	cmd.Flags().StringVar(dir, "state-dir", input.Getenv("LOGGIA_APP_DIR", fallback),
+	cmd.Flags().StringVar(dir, "state-dir", param.Getenv("LOGGIA_APP_DIR", fallback),
 		"directory for the packages, logs and state of this machine's applications (LOGGIA_APP_DIR)")
 }
 
@@ -156,7 +157,7 @@ If a script fails, the command prints its output and exits with its exit code (1
 		Example: "  loggia app install prod/runtime/2.1.0 prod/agent/latest",
 	}
 	o := addAgentFlags(cmd)
-	o.verify.Add(cmd)
+	input.AddTrustFlags(cmd, &o.verify)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return deployApps(env, cmd, o, args, (*appinstall.Agent).Install)
 	}
@@ -178,7 +179,7 @@ If the new version has no update script, the old version is removed and the new 
 Without a VERSION: change the given settings of the definition in the gallery.`
 	cmd.Example = "  loggia app update prod/agent/latest\n" + cmd.Example
 	o := addAgentFlags(cmd)
-	o.verify.Add(cmd)
+	input.AddTrustFlags(cmd, &o.verify)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		// given[true] names a flag that was set for the definition, and given[false] one that was set for this machine.
 		given := map[bool]string{}
@@ -287,7 +288,7 @@ func appStatus(env *cli.Env) *cobra.Command {
 
 // resolveRelease looks up an application version for installation on this machine.
 func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, n []string,
-	verify *trust.Flags) (*appinstall.Release, appinstall.Download, error) {
+	verify *trust.Options) (*appinstall.Release, appinstall.Download, error) {
 	v, err := trust.ResolveForHost(ctx, cl, n, "", ui.Err)
 	if err != nil {
 		return nil, nil, err

@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/workflow/apply"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/internal/progress"
 )
 
 type applyFlags struct {

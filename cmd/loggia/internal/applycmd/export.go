@@ -5,11 +5,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/apply"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/gallery"
 	"loggia/internal/strictyaml"
 )

@@ -18,16 +18,16 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/exit"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
-	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/boot"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
@@ -44,7 +44,7 @@ type bootTest struct {
 	options                   boot.Options
 	machine                   publish.Machine // flags first; a source fills in what is still empty
 	secureBootGiven           bool
-	image                     imagefile.InputFlags
+	image                     imagefile.Input
 	dataDisks                 []string
 	expect, memory, serialLog string
 	cacheDir, cacheSize       string
@@ -100,7 +100,7 @@ The exit code is 0 for a pass and 9 for a failure. Any other code means that the
 		"virtio, e1000, e1000e, rtl8139 or vmxnet3 (default: that of the agent's driver, or virtio, or e1000e for Windows)")
 	f.StringVar(&b.mac, "mac", "", "MAC address of the network card (default: a random one)")
 	f.StringSliceVar(&b.dataDisks, "data-disk", nil, "data disk of a FILE, as LUN=FILE (repeatable)")
-	b.image.Add(cmd)
+	input.AddImageFlags(cmd, &b.image)
 	addCacheFlags(cmd, &b.cacheDir, &b.cacheSize)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := b.parseFlags(cmd)
@@ -224,7 +224,7 @@ func (b *bootTest) testFile(ctx context.Context, name, file string) error {
 }
 
 func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string) error {
-	if len(b.dataDisks) > 0 || b.image != (imagefile.InputFlags{}) {
+	if len(b.dataDisks) > 0 || !b.image.IsDefault() {
 		return clierr.Usagef("%q is not a file; omit --data-disk, --format, --member, --checksum and --as-is", strings.Join(n, "/"))
 	}
 	cache := lazy.Options{CacheDir: b.cacheDir, Log: journal.NewLogger("text", slog.LevelWarn, b.ui.Err)}
@@ -241,7 +241,7 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 	if err := trust.CheckUsable(v, b.ui.Err); err != nil {
 		return err
 	}
-	osDisk, err := describe.FindDisk(v, "os")
+	osDisk, err := param.FindDisk(v, "os")
 	if err != nil {
 		return err
 	}

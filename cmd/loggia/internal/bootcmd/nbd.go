@@ -22,11 +22,12 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/chunkcache"
@@ -53,7 +54,7 @@ type nbdOptions struct {
 	noPrefetch   bool
 	timeout      time.Duration
 	lazy         lazy.Options
-	verify       trust.Flags
+	verify       trust.Options
 }
 
 func NBD(env *cli.Env) *cobra.Command {
@@ -84,7 +85,7 @@ version's boot hint, which other hosts prefetch.`,
 	f.BoolVar(&o.noPrefetch, "no-prefetch", false, "ignore the version's boot hint")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Minute,
 		"how long a fetch waits for a node or a new token before the VM gets an I/O error; 0 for no limit")
-	o.verify.Add(cmd)
+	input.AddTrustFlags(cmd, &o.verify)
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if err := o.resolve(*mode, cacheSize); err != nil {
 			return clierr.Usage(err)
@@ -125,7 +126,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	if err := trust.CheckUsable(v, ui.Err); err != nil {
 		return err
 	}
-	d, err := describe.FindDisk(v, o.disk)
+	d, err := param.FindDisk(v, o.disk)
 	if err != nil {
 		return err
 	}
@@ -307,7 +308,7 @@ func (s *retryingSource) deleted(ctx context.Context) bool {
 	if err != nil {
 		return errors.Is(err, gallery.ErrNotFound)
 	}
-	d, err := describe.FindDisk(v, describe.DiskName(s.disk.LUN))
+	d, err := param.FindDisk(v, param.DiskName(s.disk.LUN))
 	return err != nil || d.Root != s.disk.Root
 }
 

@@ -18,15 +18,16 @@ import (
 	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/publishcmd"
-	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
+	"loggia/internal/terminal"
 )
 
 func Bundle(env *cli.Env) *cobra.Command {
@@ -63,7 +64,7 @@ func resolveBase(cmd *cobra.Command, cl *client.Client, base, region string) (*v
 
 // openBundle opens a bundle, and shows the progress of reading a file. The command that feeds a stream shows its own.
 func openBundle(ctx context.Context, ui *output.Printer, path, tempDir string) (_ *bundling.Bundle, closeBundle func(), err error) {
-	if path == imagefile.Stdio && output.IsTerminal(os.Stdin) {
+	if path == imagefile.Stdio && terminal.IsTerminal(os.Stdin) {
 		return nil, nil, clierr.Usagef("standard input is a terminal; pipe a bundle into it or name a file")
 	}
 	b, err := bundling.Open(ctx, path, tempDir)
@@ -96,7 +97,7 @@ func openBundle(ctx context.Context, ui *output.Printer, path, tempDir string) (
 }
 
 // verifyBundle requires a trusted signature under the name n, if keys were given.
-func verifyBundle(ui *output.Printer, b *bundling.Bundle, verify trust.Flags, n signing.Name) error {
+func verifyBundle(ui *output.Printer, b *bundling.Bundle, verify trust.Options, n signing.Name) error {
 	if !verify.Enabled() {
 		return nil
 	}

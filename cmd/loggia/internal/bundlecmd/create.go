@@ -10,15 +10,16 @@ import (
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/internal/clierr"
 	"loggia/internal/hostfs"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
+	"loggia/internal/terminal"
 	"loggia/transfer/bundle"
 )
 
@@ -48,7 +49,7 @@ receiver then needs the base: as a version for import, or as a local image for e
 		if err := imagefile.CheckReplaceable(out, false); err != nil {
 			return err
 		}
-		if out == imagefile.Stdio && output.IsTerminal(env.UI.Out) {
+		if out == imagefile.Stdio && terminal.IsTerminal(env.UI.Out) {
 			return clierr.Usagef("--output -: standard output is a terminal; redirect it or name a file")
 		}
 		if o.Base, err = resolveBase(cmd, cl, base, region); err != nil {

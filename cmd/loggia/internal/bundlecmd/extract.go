@@ -13,26 +13,26 @@ import (
 
 	"loggia/agent/localimage"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/pullcmd"
-	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/diskformat"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	transfer "loggia/transfer/publish"
 	"loggia/transfer/pull"
 )
 
 type extractOptions struct {
 	out, seed, disk string
-	seedFlags       imagefile.InputFlags
+	seedFlags       imagefile.Input
 	noSync          bool
-	as              imagefile.OutputFlags
-	verify          trust.Flags
+	as              imagefile.Output
+	verify          trust.Options
 }
 
 func extractCommand(ui *output.Printer) *cobra.Command {
@@ -55,14 +55,14 @@ read standard input. A bundle with a base needs --seed: an unmodified copy of th
 	f.StringVar(&o.seedFlags.Member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&o.seedFlags.AsIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	f.BoolVar(&o.noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
-	o.as.Add(cmd)
-	o.verify.Add(cmd)
+	input.AddFormatFlags(cmd, &o.as)
+	input.AddTrustFlags(cmd, &o.verify)
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cmp.Or(o.check(args[0]), o.verify.Load()); err != nil {
 			return err
 		}
-		if err := o.as.Resolve(o.out, cmd.Flags().Changed("format"), ui.Err); err != nil {
+		if err := o.as.Resolve(o.out, cmd.Flags().Changed("format"), ui); err != nil {
 			return err
 		}
 		return extract(cmd.Context(), ui, args[0], o)
@@ -74,7 +74,7 @@ func (o extractOptions) check(file string) error {
 	switch {
 	case o.out == "":
 		return clierr.Usagef("--output must not be empty; name a file, or - for standard output")
-	case o.seed == "" && o.seedFlags != (imagefile.InputFlags{}):
+	case o.seed == "" && !o.seedFlags.IsDefault():
 		return clierr.Usagef("--member and --as-is apply to --seed, which is not set")
 	case o.seed == imagefile.Stdio && file == imagefile.Stdio:
 		return clierr.Usagef("the bundle and --seed cannot both come from standard input")

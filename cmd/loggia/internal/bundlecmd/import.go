@@ -13,13 +13,14 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/statuscmd"
-	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/trust"
 )
 
 func importCommand(env *cli.Env) *cobra.Command {
 	var o publishcmd.Options
-	var verify trust.Flags
+	var verify trust.Options
 	var base string
 	var dropSignatures bool
 	cmd := &cobra.Command{
@@ -41,11 +42,11 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 	f.StringVar(&o.Priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that holds the bundle's base (default: search the image, and the base's name)")
 	f.BoolVar(&dropSignatures, "drop-signatures", false, "do not attach the signatures; needed to change a signed version's number")
-	verify.Add(cmd)
+	input.AddTrustFlags(cmd, &verify)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
 		var n []string
 		if len(args) == 2 {
-			n, err = input.SplitName(args[1], 3)
+			n, err = param.SplitName(args[1], 3)
 		}
 		if err := cmp.Or(err, verify.Load()); err != nil {
 			return err

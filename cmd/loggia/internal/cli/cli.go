@@ -6,9 +6,9 @@ import (
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/complete"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 )
 
 // Env is what a command depends on. Commands receive it as an argument, and their helpers take only the part that
@@ -42,7 +42,7 @@ func (env *Env) Call(run Action) func(*cobra.Command, []string) error {
 // CallWithName is Call for a command whose argument is GALLERY/IMAGE[/VERSION]. run gets the parts of that name.
 func (env *Env) CallWithName(parts int, run Action) func(*cobra.Command, []string) error {
 	return env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], parts)
+		n, err := param.SplitName(args[0], parts)
 		if err != nil {
 			return err
 		}

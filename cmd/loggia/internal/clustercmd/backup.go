@@ -11,16 +11,18 @@ import (
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/fsm/state"
 	"loggia/internal/agefile"
 	"loggia/internal/atomicfile"
 	"loggia/internal/clierr"
 	"loggia/internal/hostfs"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
+	"loggia/internal/terminal"
 	"loggia/node/recovery"
 )
 
@@ -38,7 +40,7 @@ The nodes' backups.encryption does not apply to this command.
 The backup is verified before it replaces an existing file. FILE may be - for standard output; the backup
 is then complete only if the exit code is 0.`,
 		PreRunE: func(cmd *cobra.Command, args []string) (err error) {
-			if args[0] == imagefile.Stdio && output.IsTerminal(env.UI.Out) {
+			if args[0] == imagefile.Stdio && terminal.IsTerminal(env.UI.Out) {
 				return clierr.Usagef("standard output is a terminal; redirect it, and omit -t from kubectl exec or podman exec")
 			}
 			if recipients, err = recipientsOf(cmd); err != nil {
@@ -102,7 +104,7 @@ func recipientsOf(cmd *cobra.Command) (all agefile.Recipients, err error) {
 	if path == nil {
 		return all, nil
 	}
-	return input.ParseFile("--recipients-file", *path, func(text []byte) (agefile.Recipients, error) {
+	return param.ParseFile("--recipients-file", *path, func(text []byte) (agefile.Recipients, error) {
 		lines := agefile.KeyLines(text)
 		if len(lines) == 0 {
 			return agefile.Recipients{}, errors.New("holds no key; write one public key on each line")
@@ -128,7 +130,7 @@ func openBackup(ui *output.Printer, cmd *cobra.Command, path string) (_ backupFi
 	var identities []agefile.Identity
 	keyFiles, _ := cmd.Flags().GetStringArray("identity")
 	for _, keyFile := range keyFiles {
-		keys, err := input.ParseFile("--identity", keyFile, agefile.ParseIdentities)
+		keys, err := param.ParseFile("--identity", keyFile, agefile.ParseIdentities)
 		if err != nil {
 			return backupFile{}, "", err
 		}
@@ -163,7 +165,7 @@ func openFileOrStdin(cmd *cobra.Command, path string) (_ io.ReadCloser, name str
 		f, err := os.Open(path)
 		return f, path, err
 	}
-	if output.IsTerminal(cmd.InOrStdin()) {
+	if terminal.IsTerminal(cmd.InOrStdin()) {
 		return nil, "", clierr.Usagef("standard input is a terminal; redirect a backup to it, and omit -t from kubectl exec or podman run")
 	}
 	return io.NopCloser(cmd.InOrStdin()), "from standard input", nil

@@ -7,14 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 )
 
 func Doctor(env *cli.Env) *cobra.Command {

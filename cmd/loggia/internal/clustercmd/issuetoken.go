@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
+	"loggia/internal/progress"
 	"loggia/node/member"
 	"loggia/node/operatortoken"
 )
@@ -31,7 +31,7 @@ The cluster must have a leader. If the node is stopped, name another node with -
 		Example: "  loggia operator issue-token --data /var/lib/loggia",
 	}
 	f := cmd.Flags()
-	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
+	f.StringVar(&data, "data", param.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
 	f.StringVar(&r.Name, "name", "admin-local", "name of the token in lists and in the activity log")
 	f.DurationVar(&r.TTL, "ttl", 0, "lifetime, such as 30d (default: does not expire)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -16,6 +16,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/terminal"
 	"loggia/internal/textinput"
 )
 
@@ -41,7 +42,7 @@ may create such tokens yourself, and ends at a restore and when its CA is retire
 					"token with: loggia members join-token revoke %s",
 					printable.Time(tok.Expires), textinput.FormatDuration(longJoinLife), cmp.Or(tok.ID, "ID"))
 			}
-			if err = env.UI.PrintSecret(tok, output.Table{Rows: [][]string{{tok.Token}}}); err == nil && output.IsTerminal(env.UI.Err) {
+			if err = env.UI.PrintSecret(tok, output.Table{Rows: [][]string{{tok.Token}}}); err == nil && terminal.IsTerminal(env.UI.Err) {
 				env.UI.OfferJoin("Paste this as root on the new node. Behind NAT, add --advertise with the address that the others reach.",
 					tok.Token, initArguments(cmd.Context(), cl, r), "loggia")
 			}

@@ -10,13 +10,13 @@ import (
 
 	"loggia/cluster/port"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/rescuecmd"
 	"loggia/cmd/loggia/internal/servercmd"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/node"
 	"loggia/node/member"
 	"loggia/node/recovery"
@@ -98,7 +98,7 @@ After a theft, stop all nodes and add --new-secrets, which replaces the cluster 
 nodes are removed, and join again with their stores; see "loggia help stolen".`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
+	f.StringVar(&data, "data", param.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
 	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
 	f.BoolVar(&force, "force", false, "recover even if another member responds and has a leader; this can leave two clusters")

@@ -10,12 +10,12 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 )
 
 func storeSpreadCommand(env *cli.Env) *cobra.Command {

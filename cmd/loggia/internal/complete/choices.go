@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/gallery"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/gallery"
 	"loggia/internal/printable"
 )

@@ -2,15 +2,19 @@ package complete
 
 import (
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
-	"loggia/cmd/loggia/internal/connection"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/contexts"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 )
@@ -222,7 +226,7 @@ func namesOfKind(conn *connection.Settings, cmd *cobra.Command) source {
 		return inSubscription(arm.LocksPath, arm.LockAPIVersion)
 	case "export":
 		return func(ctx context.Context, cl *client.Client, _ string) []string {
-			request, _ := arm.DiagnosticRequest(cmd, cl, http.MethodGet, nil)
+			request, _ := input.DiagnosticRequest(cmd, cl, http.MethodGet, nil)
 			return armNames(ctx, cl, request.Path, request.APIVersion)
 		}
 	case "issuer":
@@ -232,4 +236,10 @@ func namesOfKind(conn *connection.Settings, cmd *cobra.Command) source {
 		}
 	}
 	return nil
+}
+
+// Contexts completes the name of a saved context.
+func Contexts(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	file, _ := contexts.Read() // an unreadable file offers no names
+	return slices.Sorted(maps.Keys(file.Contexts)), cobra.ShellCompDirectiveNoFileComp
 }

@@ -20,14 +20,14 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/internal/progress"
 )
 
 type deployOptions struct {

@@ -13,10 +13,10 @@ import (
 
 	"loggia/api/azure/template"
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )

@@ -11,8 +11,8 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 	"loggia/internal/printable"

@@ -9,9 +9,10 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // GalleryFeeds returns the feeds of the gallery with an ARM id. They serve it whatever its sharing profile says.
@@ -37,7 +38,7 @@ func FeedLines(feeds []v1.Feed) (lines []string) {
 			readers = "anonymous: anyone who can reach a node"
 		}
 		if len(f.Images) > 0 {
-			images = output.Abridge(f.Images, maxListedNames)
+			images = printable.Abridge(f.Images, maxListedNames)
 		}
 		lines = append(lines, fmt.Sprintf("%s (%s can read %s)", f.Name, readers, images))
 	}

@@ -6,6 +6,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/internal/printable"
 )
 
 // Unavailable is what tables call a replica or a version that is Failed only because of an outage.
@@ -20,9 +21,9 @@ func StateWithOutage(state string, o *v1.Outage) string {
 		return state
 	}
 	serves := func(region string) bool { return slices.Contains(o.ServedBy, region) }
-	text := "Degraded in " + output.Abridge(o.Regions, maxListedNames) // each has another replica
+	text := "Degraded in " + printable.Abridge(o.Regions, maxListedNames) // each has another replica
 	if lost := slices.DeleteFunc(slices.Clone(o.Regions), serves); len(lost) > 0 {
-		text = Unavailable + " in " + output.Abridge(lost, maxListedNames)
+		text = Unavailable + " in " + printable.Abridge(lost, maxListedNames)
 	}
 	if !OnlyOutage(o) {
 		text = o.StateOtherwise + ", " + text
@@ -32,7 +33,7 @@ func StateWithOutage(state string, o *v1.Outage) string {
 
 // ServedBy says which regions serve a version during an outage.
 func ServedBy(o *v1.Outage) string {
-	return "served by " + cmp.Or(output.Abridge(o.ServedBy, maxListedNames), "no region")
+	return "served by " + cmp.Or(printable.Abridge(o.ServedBy, maxListedNames), "no region")
 }
 
 // NoteOutages follows a table of versions. It gives each cause once, with the regions that serve those versions.
@@ -53,6 +54,6 @@ func NoteOutages(ui *output.Printer, list ...v1.Version) {
 		versions[note] = append(versions[note], VersionName(v))
 	}
 	for _, note := range notes {
-		ui.Warnf("%s: %s", output.Abridge(versions[note], 2), note)
+		ui.Warnf("%s: %s", printable.Abridge(versions[note], 2), note)
 	}
 }

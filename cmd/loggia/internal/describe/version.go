@@ -12,8 +12,9 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/printable"
 )
@@ -74,7 +75,7 @@ func stateCell(v v1.Version) string {
 	if v.FailedRollout != "" {
 		v.State += " (rollout failed)"
 	}
-	return printable.Dash(output.Clip(versionStateText(v), maxStateWidth))
+	return printable.Dash(printable.Clip(versionStateText(v), maxStateWidth))
 }
 
 func regionsCell(v v1.Version) string {
@@ -238,7 +239,7 @@ func bootHintLines(ctx context.Context, cl *client.Client, g, image, version str
 		return []string{unknownBecause(err)}
 	}
 	for _, h := range hints.Value {
-		lines = append(lines, fmt.Sprintf("disk %s, recorded %s", DiskName(h.LUN), printable.Time(h.Recorded)))
+		lines = append(lines, fmt.Sprintf("disk %s, recorded %s", param.DiskName(h.LUN), printable.Time(h.Recorded)))
 	}
 	return lines
 }
@@ -288,26 +289,4 @@ func TargetText(list []v1.TargetRegion) string {
 		out = append(out, s)
 	}
 	return strings.Join(out, ",")
-}
-
-// DiskName returns the value of --disk for a LUN: "os" or the number.
-func DiskName(n int) string {
-	if n < 0 {
-		return "os"
-	}
-	return fmt.Sprint(n)
-}
-
-// FindDisk returns the disk to which DiskName gives that name.
-func FindDisk(v v1.Version, name string) (v1.Disk, error) {
-	for _, d := range v.Disks {
-		if DiskName(d.LUN) == name {
-			return d, nil
-		}
-	}
-	return v1.Disk{}, &gallery.Error{
-		Kind:     gallery.ErrNotFound,
-		Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-		Message:  "has no disk " + name,
-	}
 }

@@ -11,14 +11,14 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 )
 
 // deleteOptions are the flags of the commands that delete a gallery or a definition.

@@ -11,15 +11,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/progress"
 )
 
 func EncryptionSet(env *cli.Env) *cobra.Command {

@@ -12,10 +12,11 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/clierr"
@@ -46,8 +47,8 @@ func Image(env *cli.Env) *cobra.Command {
 				return env.UI.Print(i, describe.DefinitionDetails(i))
 			}),
 		},
-		imageCreate(env), DefinitionUpdate(env, "image", input.SplitName),
-		DefinitionDelete(env, "delete GALLERY/IMAGE", "Delete an image definition", input.SplitName),
+		imageCreate(env), DefinitionUpdate(env, "image", param.SplitName),
+		DefinitionDelete(env, "delete GALLERY/IMAGE", "Delete an image definition", param.SplitName),
 	)
 	return cmd
 }
@@ -60,7 +61,7 @@ func imageCreate(env *cli.Env) *cobra.Command {
 		Short: "Create or change an image definition",
 		Args:  cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := input.SplitName(args[0], 2)
+			n, err := param.SplitName(args[0], 2)
 			if err != nil {
 				return err
 			}
@@ -135,7 +136,7 @@ func addDefaultsFlags(cmd *cobra.Command) {
 func changedDefaults(conn *connection.Settings, cmd *cobra.Command, cl *client.Client, p *v1.ImagePatch) error {
 	f := cmd.Flags()
 	if list, _ := f.GetStringSlice("default-regions"); f.Changed("default-regions") {
-		regions, err := input.ParseRegions(list)
+		regions, err := param.ParseRegions(list)
 		switch {
 		case err != nil:
 			return clierr.Usage(errors.New(strings.Replace(err.Error(), "--regions", "--default-regions", 1)))

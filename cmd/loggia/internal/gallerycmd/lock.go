@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/gallery"
 	"loggia/internal/printable"
 )
@@ -28,7 +28,7 @@ func Lock(env *cli.Env) *cobra.Command {
 Without a gallery, the scope is the resource group given by --resource-group, or else the subscription.`,
 		Example: "  loggia lock create keep prod/debian",
 	}
-	arm.AddScopeFlag(cmd.PersistentFlags())
+	input.AddScopeFlag(cmd.PersistentFlags())
 	cmd.AddCommand(lockList(env), lockCreate(env), lockDelete(env))
 	return cmd
 }
@@ -41,7 +41,7 @@ func lockList(env *cli.Env) *cobra.Command {
 		Example: "  loggia lock list prod",
 	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		scope, err := env.Conn.Scope.TargetID(cmd, cl, args)
+		scope, err := input.TargetID(&env.Conn.Scope, cmd, cl, args)
 		if err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func lockRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Clien
 	if err := gallery.CheckExtensionName(args[0]); err != nil {
 		return client.ARMRequest{}, fmt.Errorf("lock %w", err)
 	}
-	scope, err := conn.Scope.TargetID(cmd, cl, args[1:])
+	scope, err := input.TargetID(&conn.Scope, cmd, cl, args[1:])
 	return client.ARMRequest{Path: scope + arm.LocksPath + "/" + args[0], APIVersion: arm.LockAPIVersion}, err
 }
 

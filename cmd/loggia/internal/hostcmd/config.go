@@ -11,9 +11,9 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )
@@ -47,7 +47,7 @@ func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func
 		return err
 	}
 	if env.Conn.CACert != "" {
-		if config.CA, err = input.ParseFile("--cacert", env.Conn.CACert, certificates); err != nil {
+		if config.CA, err = param.ParseFile("--cacert", env.Conn.CACert, certificates); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"loggia/cmd/loggia/internal/hosttoken"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
@@ -48,7 +49,7 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 		}
 
 		if path := cmp.Or(*ca, env.Conn.CACert); path != "" && *ca != "system" {
-			if token.OtherCAs, err = input.ParseFile("--agent-ca", path, certificates); err != nil {
+			if token.OtherCAs, err = param.ParseFile("--agent-ca", path, certificates); err != nil {
 				return err
 			} else if n := len(token.OtherCAs); n == 0 || n > hosttoken.MaxCAs {
 				return clierr.Usagef("%s must hold certificates in PEM, at most %d KiB; pass the CA of the hosts' addresses as --agent-ca",

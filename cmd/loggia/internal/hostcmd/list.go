@@ -17,6 +17,7 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/hostreport"
 	"loggia/internal/printable"
@@ -49,7 +50,7 @@ that have used the nodes of another region for 10 minutes.`,
 		}
 		query := v1.HostQuery{Labels: labels, State: *state, Limit: pageSize}
 		if len(args) > 0 {
-			if _, err := input.SplitName(args[0], min(max(strings.Count(args[0], "/")+1, 2), 3)); err != nil {
+			if _, err := param.SplitName(args[0], min(max(strings.Count(args[0], "/")+1, 2), 3)); err != nil {
 				return err
 			}
 			query.Image = args[0]
@@ -74,7 +75,7 @@ that have used the nodes of another region for 10 minutes.`,
 
 // table has a row for each name that a host follows. image restricts them to one image or channel.
 func table(hosts []v1.Host, image string) output.Table {
-	if i := strings.LastIndexByte(image, '/'); i >= 0 && !input.InvalidVersion(image[i+1:]) {
+	if i := strings.LastIndexByte(image, '/'); i >= 0 && !param.InvalidVersion(image[i+1:]) {
 		image = image[:i]
 	}
 	t := output.Table{Head: []string{"HOST", "STATE", "FOLLOWS", "CURRENT", "ALSO HOLDS", "CONTACT", "NOTE"}}

@@ -9,7 +9,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/gallery"
 )
 

@@ -6,7 +6,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/param"
 )
 
 func pin(env *cli.Env) *cobra.Command {
@@ -39,7 +39,7 @@ func steer(env *cli.Env, cmd *cobra.Command, request func(cl *client.Client, arg
 	cmd.RunE = env.Call(func(_ *cobra.Command, cl *client.Client, args []string) (err error) {
 		var image []string
 		if len(args) > 1 {
-			if image, err = input.SplitName(args[1], 2); err != nil {
+			if image, err = param.SplitName(args[1], 2); err != nil {
 				return err
 			}
 		}

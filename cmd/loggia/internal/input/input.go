@@ -1,76 +1,18 @@
-// Package input parses the arguments, flags, variables and files that several commands take.
+// Package input parses the arguments and flags that several commands take.
 package input
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"loggia/api/azure/armid"
-	v1 "loggia/api/v1"
-	"loggia/gallery"
 	"loggia/internal/clierr"
-	"loggia/internal/textinput"
 )
-
-// Getenv returns an environment variable without surrounding whitespace.
-func Getenv(name, otherwise string) string {
-	if v, ok := os.LookupEnv(name); ok {
-		return textinput.Trim(v)
-	}
-	return otherwise
-}
-
-// SplitName splits gallery/image/version into exactly n parts.
-func SplitName(arg string, n int) ([]string, error) {
-	form := strings.Join([]string{"GALLERY", "IMAGE", "VERSION"}[:n], "/")
-	p := strings.Split(arg, "/")
-	if len(p) != n {
-		return nil, clierr.Usagef("%q: must be %s", arg, form)
-	}
-	for _, s := range p {
-		if s == "" {
-			return nil, clierr.Usagef("%q: must be %s with no empty part", arg, form)
-		}
-	}
-	return p, nil
-}
-
-// ParseRegions parses the values of --regions, such as a,b=2,c=1=Premium_LRS.
-func ParseRegions(list []string) ([]v1.TargetRegion, error) {
-	var out []v1.TargetRegion
-	for _, item := range list {
-		p := strings.Split(item, "=")
-		t := v1.TargetRegion{Name: p[0]}
-		if len(p) > 3 || p[0] == "" {
-			return nil, clierr.Usagef("--regions: %q: must be REGION[=COUNT[=CLASS]]", item)
-		}
-		if len(p) > 1 {
-			n, err := strconv.Atoi(p[1])
-			if err != nil || n < 1 || n > 100 {
-				return nil, clierr.Usagef("--regions: %q: must be REGION[=COUNT[=CLASS]], with a replica count of 1 to 100", item)
-			}
-			t.ReplicaCount = n
-		}
-		if len(p) > 2 {
-			t.StorageClass = string(textinput.Choice(p[2], gallery.StandardLRS, gallery.StandardZRS, gallery.PremiumLRS))
-		}
-		out = append(out, t)
-	}
-	return out, nil
-}
-
-// InvalidVersion reports whether name is anything but a version number, such as latest or a channel.
-func InvalidVersion(name string) bool {
-	_, err := gallery.ParseVersion(name)
-	return err != nil
-}
 
 // ShortSharedName converts a /SharedGalleries or /CommunityGalleries id to GALLERY[/IMAGE[/VERSION]], and returns any
 // other argument unchanged. Where the placeholder requires a version, the id of an image means the latest.
@@ -92,38 +34,6 @@ func ParseDate(s string) (time.Time, error) {
 		}
 	}
 	return time.Time{}, clierr.Usagef("--end-of-life: %q: must be a date such as 2030-01-31 or RFC 3339", s)
-}
-
-// ParseFile reads the text file that a flag names. Every failure is a usage error.
-func ParseFile[T any](flag, path string, parse func([]byte) (T, error)) (value T, err error) {
-	text, err := textinput.ReadFile(path)
-	if errors.Is(err, textinput.ErrSecretAsPath) {
-		return value, clierr.Usagef("%s: %w", flag, err)
-	}
-	if err == nil {
-		value, err = parse(text)
-	}
-	if err != nil {
-		return value, clierr.Usagef("%s %.200q: %w", flag, path, err)
-	}
-	return value, nil
-}
-
-// ReadFile reads a text file of at most limit bytes.
-func ReadFile(path string, limit int64) ([]byte, error) {
-	if textinput.LooksLikeSecret(path) {
-		return nil, textinput.ErrSecretAsPath
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, limit+1))
-	if err == nil && int64(len(b)) > limit {
-		err = clierr.Usagef("%s: larger than %d bytes", path, limit)
-	}
-	return textinput.Normalize(b), err
 }
 
 // CheckParentDirectory refuses the path of a new file whose directory does not exist.

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/contexts"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
@@ -34,7 +34,7 @@ If LOGGIA_ADDRESS names other nodes, it also overrides LOGGIA_SUBSCRIPTION and L
 		Short:             "Make a context the current one",
 		Example:           "  loggia context use prod",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: connection.CompleteContexts,
+		ValidArgsFunction: complete.Contexts,
 	}
 	use.RunE = func(_ *cobra.Command, args []string) error {
 		return listAfter(env.UI, contexts.Use(args[0]))
@@ -44,7 +44,7 @@ If LOGGIA_ADDRESS names other nodes, it also overrides LOGGIA_SUBSCRIPTION and L
 		Short:             "Delete a context; its token stays valid",
 		Example:           "  loggia context remove staging",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: connection.CompleteContexts,
+		ValidArgsFunction: complete.Contexts,
 	}
 	remove.RunE = func(_ *cobra.Command, args []string) error {
 		return listAfter(env.UI, contexts.Remove(args[0]))
@@ -127,7 +127,7 @@ func listContexts(ui *output.Printer) error {
 	}
 
 	for _, variable := range []string{"LOGGIA_CONTEXT", "LOGGIA_ADDRESS", "LOGGIA_CACERT", "LOGGIA_TOKEN", "LOGGIA_TOKEN_FILE"} {
-		if file.Current != "" && input.Getenv(variable, "") != "" {
+		if file.Current != "" && param.Getenv(variable, "") != "" {
 			fmt.Fprintf(ui.Err, "note: %s is set and overrides the current context\n", variable)
 		}
 	}

@@ -13,13 +13,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
+	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/migrate"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Migrate(env *cli.Env) *cobra.Command {
@@ -216,7 +217,7 @@ func describe(ui *output.Printer, plan *migrate.Plan) {
 	}
 	var omitted []string
 	for _, o := range plan.NotCarried {
-		omitted = append(omitted, fmt.Sprintf("%s: %s", output.Abridge(o.Resources, 3), o.What))
+		omitted = append(omitted, fmt.Sprintf("%s: %s", printable.Abridge(o.Resources, 3), o.What))
 	}
 	for _, section := range []struct {
 		title string

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync/atomic"
 
 	"go.yaml.in/yaml/v3"
 
 	v1 "loggia/api/v1"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/internal/strictyaml"
 )
 
@@ -119,19 +119,13 @@ func dropStyle(n *yaml.Node) {
 
 func (p *Printer) PrintJSONLine(v any) error { return p.PrintJSON(json.Marshal(v)) }
 
-// BarsOnScreen is set while the process's terminal shows progress bars, which start at the cursor.
-var BarsOnScreen atomic.Bool
-
-// EraseBars clears the screen from the cursor's line on.
-const EraseBars = "\r\x1b[J"
-
 // Notef prints a line to standard error, where it does not disturb the output of any format.
 func (p *Printer) Notef(format string, args ...any) {
-	if BarsOnScreen.Load() && IsTerminal(p.Err) {
-		fmt.Fprint(p.Err, EraseBars)
-	}
-	fmt.Fprintln(p.Err, printable.Line(fmt.Sprintf(format, args...)))
+	progress.Note(p.Err, fmt.Sprintf(format, args...))
 }
+
+// Display implements progress.Log.
+func (p *Printer) Display() io.Writer { return p.Err }
 
 // Warnf prints a formatted warning to standard error.
 func (p *Printer) Warnf(format string, args ...any) { p.Notef("warning: "+format, args...) }

@@ -4,38 +4,25 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
-	"loggia/cmd/loggia/internal/input"
-	"loggia/internal/logqueue"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/printable"
+	"loggia/internal/terminal"
 )
 
 func AddYesFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation on a terminal")
 }
 
-// IsTerminal reports whether all streams are terminals.
-func IsTerminal(streams ...any) bool {
-	return !slices.ContainsFunc(streams, func(stream any) bool {
-		if queue, ok := stream.(*logqueue.Queue); ok {
-			stream = logqueue.Unwrap(queue)
-		}
-		f, ok := stream.(*os.File)
-		return !ok || !term.IsTerminal(int(f.Fd()))
-	})
-}
-
 // Prompts reports whether Confirm would prompt. It never prompts if the variable CI is set, because CI systems often
 // allocate a terminal at which nobody types.
 func (p *Printer) Prompts(cmd *cobra.Command) bool {
 	yes, _ := cmd.Flags().GetBool("yes")
-	return !yes && input.Getenv("LOGGIA_NO_PROMPT", "") == "" && input.Getenv("CI", "") == "" && IsTerminal(cmd.InOrStdin(), p.Out, p.Err)
+	return !yes && param.Getenv("LOGGIA_NO_PROMPT", "") == "" && param.Getenv("CI", "") == "" && terminal.IsTerminal(cmd.InOrStdin(), p.Out, p.Err)
 }
 
 var errDeclined = errors.New("canceled; nothing was changed")
@@ -78,7 +65,7 @@ func (e promptInterrupted) Unwrap() error { return e.cause }
 
 // Report prints what a command did, but only on a terminal.
 func (p *Printer) Report(sentence string) {
-	if IsTerminal(p.Out, p.Err) {
+	if terminal.IsTerminal(p.Out, p.Err) {
 		fmt.Fprintln(p.Err, printable.Line(sentence))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"loggia/internal/hostfs"
+	"loggia/internal/terminal"
 )
 
 // PrintSecret is Print for a result that holds a secret.
@@ -51,10 +52,10 @@ func (p *Printer) ProtectOutput() {
 // out of the process list. OfferJoin prints nothing unless standard error is a terminal, and leaves out the token if
 // standard output is redirected.
 func (p *Printer) OfferJoin(intro, token, arguments, service string) {
-	if !IsTerminal(p.Err) {
+	if !terminal.IsTerminal(p.Err) {
 		return
 	}
-	if IsTerminal(p.Out) {
+	if terminal.IsTerminal(p.Out) {
 		fmt.Fprintf(p.Err, "\n%s\n\n", intro)
 		p.Notef("  echo %s | loggia %s --token-file /dev/stdin && systemctl enable --now %s", ShellQuote(token), arguments, service)
 		return

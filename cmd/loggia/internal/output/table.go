@@ -65,11 +65,3 @@ func OrNone(lines []string) []string {
 	}
 	return lines
 }
-
-// Abridge lists up to limit names and counts the rest.
-func Abridge(names []string, limit int) string {
-	if len(names) <= limit {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
-}

@@ -3,7 +3,6 @@ package output
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"regexp"
@@ -12,35 +11,23 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/term"
-
-	"loggia/internal/logqueue"
 	"loggia/internal/printable"
+	"loggia/internal/terminal"
 )
 
 // TableWidth is the width of an output that is not a terminal, or of a terminal that does not tell its size.
-const TableWidth = 100
+const TableWidth = terminal.DefaultWidth
 
 const (
 	columnGap = 2
 	// minTextWidth is the narrowest column into which text is wrapped.
-	minTextWidth = 20
+	minTextWidth = terminal.MinWidth
 )
 
 // Width returns the number of columns that the output has now.
 func (p *Printer) Width() int {
-	columns, _ := TerminalSize(p.Out)
+	columns, _ := terminal.Size(p.Out)
 	return columns
-}
-
-// TerminalSize returns the current size of a terminal. For any other writer, it returns TableWidth and 0.
-func TerminalSize(w io.Writer) (columns, rows int) {
-	if f, ok := logqueue.Unwrap(w).(*os.File); ok {
-		if columns, rows, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
-			return max(columns, minTextWidth), rows
-		}
-	}
-	return TableWidth, 0
 }
 
 // word matches what is never split across lines: a time, a size, or the text up to a space or after a comma.
@@ -51,7 +38,7 @@ func length(text string) int { return utf8.RuneCountInString(text) }
 // Redirected reports whether the output goes to a pipe or a file, where scripts expect one line for each row.
 func (p *Printer) Redirected() bool {
 	_, isFile := p.Out.(*os.File)
-	return isFile && !IsTerminal(p.Out)
+	return isFile && !terminal.IsTerminal(p.Out)
 }
 
 func (p *Printer) widthLimit(t Table) int {
@@ -224,17 +211,8 @@ func (t *Table) ClipLastColumn(width int) {
 	widths, total := t.widths()
 	last := len(t.Head) - 1
 	for _, row := range t.Rows {
-		row[last] = Clip(row[last], max(widths[last]-columnGap-(total-width), len(t.Head[last])))
+		row[last] = printable.Clip(row[last], max(widths[last]-columnGap-(total-width), len(t.Head[last])))
 	}
-}
-
-// Clip escapes text and shortens it to width characters, which must be at least 3.
-func Clip(text string, width int) string {
-	runes := []rune(printable.Line(text))
-	if len(runes) <= width {
-		return string(runes)
-	}
-	return string(runes[:width-3]) + "..."
 }
 
 // Nested returns the marker of a nested row. Scripts split redirected lines into columns, so those get none.

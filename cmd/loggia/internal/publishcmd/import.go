@@ -13,11 +13,12 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/clierr"
@@ -37,7 +38,7 @@ ends in .ova, this machine also reads the start of the file, to compare its desc
 
 Interrupting the wait does not stop the import. Run the same command again to keep waiting or to retry.`,
 	}
-	o.image.AddForImport(cmd)
+	input.AddImportFlags(cmd, &o.image)
 	f := cmd.Flags()
 	f.StringVar(&account, "account", "", "storage account of the URL, as named in imports.accounts")
 	f.BoolVar(&o.fromDescriptor, "from-descriptor", false, fromDescriptorHelp)
@@ -46,7 +47,7 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
 	f.StringVar(&o.Priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[1], 3)
+		n, err := param.SplitName(args[1], 3)
 		if err != nil {
 			return err
 		}
@@ -130,7 +131,7 @@ the new version's home region. The copy remains when the source is unshared or d
 	f.StringSliceVar(&o.Tag, "tag", nil, "tag as KEY=VALUE")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[1], 3)
+		n, err := param.SplitName(args[1], 3)
 		if err != nil {
 			return err
 		}
@@ -162,7 +163,7 @@ func copySource(ctx context.Context, conn *connection.Settings, arg, region stri
 			return "", definition, err
 		}
 	}
-	n, err := input.SplitName(name, 3)
+	n, err := param.SplitName(name, 3)
 	if err != nil {
 		return "", definition, err
 	}

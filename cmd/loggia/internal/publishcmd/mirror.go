@@ -17,13 +17,14 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/internal/pgp"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
+	"loggia/internal/terminal"
 	"loggia/internal/textinput"
 )
 
@@ -200,7 +201,7 @@ func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v
 			announced = m.Importing
 			fmt.Fprintf(board, "importing %s/%s in %s\n", name, announced, m.Location)
 		}
-		if output.IsTerminal(ui.Err) {
+		if terminal.IsTerminal(ui.Err) {
 			board.Replace(mirrorBars(ctx, cl, m, started))
 		}
 
@@ -237,7 +238,7 @@ func mirrorBars(ctx context.Context, cl *client.Client, m v1.Mirror, started tim
 	if m.Importing != "" {
 		s, err := cl.VersionStatus(ctx, m.Gallery, m.Image, m.Importing)
 		if err == nil && len(s.Imports) > 0 {
-			return statuscmd.ImportBars(s)
+			return replication.ImportBars(s)
 		}
 	}
 	return []progress.Bar{{Name: m.Location, Since: started, Note: m.State}}

@@ -15,19 +15,21 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/gallery"
 	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/internal/textinput"
 )
 
@@ -35,7 +37,7 @@ import (
 type Options struct {
 	Regions    []string
 	disks      []string // LUN=FILE
-	image      imagefile.InputFlags
+	image      imagefile.Input
 	base       []string
 	Wait       string
 	Location   string
@@ -79,7 +81,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	f := cmd.Flags()
 	o.AddFlags(cmd)
 	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
-	o.image.Add(cmd)
+	input.AddImageFlags(cmd, &o.image)
 	f.BoolVar(&o.fromDescriptor, "from-descriptor", false, fromDescriptorHelp)
 	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's 3 newest versions)")
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
@@ -89,7 +91,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	f.BoolVar(&o.dryRun, "dry-run", false, DryRunHelp)
 	f.BoolVar(&o.Fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[1], 3)
+		n, err := param.SplitName(args[1], 3)
 		if err != nil {
 			return err
 		}
@@ -152,12 +154,12 @@ func NewPublisher(ui *output.Printer, cl *client.Client) publish.Publisher {
 // NewRequest turns the flags into a publish request for the version n (gallery, image and version name). The caller
 // adds the sources. NewRequest also returns the replication goal that --wait selects.
 func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client, n []string,
-	o Options) (r publish.Request, g statuscmd.Goal, err error) {
+	o Options) (r publish.Request, g replication.Goal, err error) {
 	v := v1.Version{Gallery: n[0], Image: n[1], Name: n[2], Location: o.Location, ExcludeFromLatest: o.Exclude, Priority: o.Priority}
 	if _, err = gallery.ParseVersion(v.Name); err != nil {
 		return r, g, err
 	}
-	if v.TargetRegions, err = input.ParseRegions(o.Regions); err != nil {
+	if v.TargetRegions, err = param.ParseRegions(o.Regions); err != nil {
 		return r, g, err
 	}
 	if v.Tags, err = input.ParseTags(o.Tag); err != nil {
@@ -166,6 +168,7 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 	if g, err = statuscmd.ParseWait(o.Wait); err != nil {
 		return r, g, err
 	}
+	g.Named = v.TargetRegions
 
 	if cmd.Flag("encryption-set") != nil {
 		if v.EncryptionSet, err = encryptionSetFlag(conn, cmd, cl); err != nil {
@@ -184,7 +187,7 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 	}, g, err
 }
 
-func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, r publish.Request, g statuscmd.Goal) error {
+func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, r publish.Request, g replication.Goal) error {
 	v, err := NewPublisher(ui, cl).Publish(ctx, r)
 	if err != nil {
 		return err
@@ -212,7 +215,7 @@ func ReportDurable(ui *output.Printer, cl *client.Client, name string, v publish
 }
 
 // OpenSources opens the disks of an image and the values of --data-disk. The OS disk comes first.
-func OpenSources(ctx context.Context, ui *output.Printer, file string, flags imagefile.InputFlags,
+func OpenSources(ctx context.Context, ui *output.Printer, file string, flags imagefile.Input,
 	dataDisks []string) ([]publish.Source, error) {
 	var extra []publish.Source
 	for _, item := range dataDisks {
@@ -241,7 +244,7 @@ func OpenSources(ctx context.Context, ui *output.Printer, file string, flags ima
 		if s.LUN < len(disks)-1 {
 			err = clierr.Usagef("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.LUN, file, len(disks)-1)
 		} else {
-			s.Disk, err = imagefile.Open(ctx, ui, s.Path, imagefile.InputFlags{Format: flags.Format, AsIs: flags.AsIs}, "")
+			s.Disk, err = imagefile.Open(ctx, ui, s.Path, imagefile.Input{Format: flags.Format, AsIs: flags.AsIs}, "")
 		}
 		if err != nil {
 			CloseSources(list)
@@ -293,7 +296,7 @@ func ResolveBases(ctx context.Context, cl *client.Client, values []string) ([]st
 			}
 			bases[i] = name
 		}
-		if _, err := input.SplitName(bases[i], 3); err != nil {
+		if _, err := param.SplitName(bases[i], 3); err != nil {
 			return nil, fmt.Errorf("--base: %w", err)
 		}
 	}

@@ -12,19 +12,19 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	transfer "loggia/transfer/publish"
 )
 
 func Upload(env *cli.Env) *cobra.Command {
 	s := v1.Snapshot{}
-	var flags imagefile.InputFlags
+	var flags imagefile.Input
 	var tag []string
 	var fresh bool
 	cmd := &cobra.Command{
@@ -43,7 +43,7 @@ Run the same command again to resume an interrupted upload.`,
 	f.StringVar(&s.Location, "location", "", "region (default: the connected node's region)")
 	f.StringVar(&s.OSType, "os-type", "Linux", "Linux or Windows")
 	f.StringVar(&s.Generation, "hyper-v-generation", "V2", "Hyper-V generation: V1 or V2")
-	flags.Add(cmd)
+	input.AddImageFlags(cmd, &flags)
 	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&fresh, "fresh", false, "start from scratch instead of resuming an interrupted upload")
 	_ = cmd.MarkFlagRequired("name")
@@ -57,7 +57,7 @@ Run the same command again to resume an interrupted upload.`,
 	return cmd
 }
 
-func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file string, flags imagefile.InputFlags,
+func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file string, flags imagefile.Input,
 	fresh bool, s v1.Snapshot) error {
 	disk, err := imagefile.Open(ctx, env.UI, file, flags, "")
 	if err != nil {

@@ -16,12 +16,11 @@ import (
 	"loggia/api/client"
 	"loggia/api/signing"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/exit"
-	"loggia/cmd/loggia/internal/imagefile"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/logqueue"
 	"loggia/internal/textinput"
@@ -53,7 +52,7 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 	case cmd.Flags().Changed("exec-timeout") && o.hookTimeout < time.Second:
 		return clierr.Usagef("--exec-timeout %s: must be at least 1s", o.hookTimeout)
 	case !o.enabled:
-	case !input.InvalidVersion(number):
+	case !param.InvalidVersion(number):
 		return clierr.Usagef("--follow: the version must be latest or a channel, not %q", number)
 	case out == imagefile.Stdio || imagefile.IsDevice(out):
 		return clierr.Usagef("--follow: the output %s must be a regular file, so that it can be replaced atomically", out)
@@ -84,7 +83,7 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 			if err := target.verify.VerifyVersion(ctx, cl, n, v, io.Discard); err != nil {
 				return v1.Disk{}, err
 			}
-			return describe.FindDisk(v, target.Disk)
+			return param.FindDisk(v, target.Disk)
 		},
 		Install: func(ctx context.Context, v v1.Version, first bool) error {
 			return replaceOutput(ctx, ui, cl, v, target, first)
@@ -110,7 +109,7 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 // the first pull.
 func replaceOutput(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, q Target, first bool) error {
 	if q.seed == "" || !first {
-		flags := imagefile.InputFlags{AsIs: true}
+		flags := imagefile.Input{AsIs: true}
 		if current, err := imagefile.OpenSeed(ctx, ui, q.Out, flags, q.Disk); err == nil {
 			current.Close()
 			q.seed = q.Out

@@ -7,7 +7,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/internal/clierr"
 	"loggia/transfer/pull"
 )
@@ -23,9 +23,9 @@ func Once(ctx context.Context, ui *output.Printer, cl *client.Client, n []string
 	if out == "" {
 		return v1.Version{}, clierr.Usagef("the name of the output file is empty")
 	}
-	target := Target{Disk: cmp.Or(c.Disk, "os"), Out: out, seed: c.Seed, deltas: pull.DeltasAuto, verify: trust.WithKeys(c.VerifyKeys)}
+	target := Target{Disk: cmp.Or(c.Disk, "os"), Out: out, seed: c.Seed, deltas: pull.DeltasAuto, verify: trust.Options{KeyFiles: c.VerifyKeys}}
 	target.Format.Format = cmp.Or(c.Format, "auto")
-	if err := target.Format.Resolve(out, true, ui.Err); err != nil {
+	if err := target.Format.Resolve(out, true, ui); err != nil {
 		return v1.Version{}, err
 	}
 	if err := target.verify.Load(); err != nil {

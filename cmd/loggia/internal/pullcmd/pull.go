@@ -17,11 +17,11 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/imagefile"
+	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/budget"
@@ -30,6 +30,8 @@ import (
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
+	"loggia/internal/terminal"
 	"loggia/transfer/known"
 	"loggia/transfer/pull"
 )
@@ -37,10 +39,10 @@ import (
 func Pull(env *cli.Env) *cobra.Command {
 	var out, seed, disk, region, links, deltas string
 	var noSync, asJSON bool
-	var as imagefile.OutputFlags
+	var as imagefile.Output
 	var follow followFlags
-	var seedFlags imagefile.InputFlags
-	var verify trust.Flags
+	var seedFlags imagefile.Input
+	var verify trust.Options
 	cmd := &cobra.Command{
 		Use:   "pull GALLERY/IMAGE/VERSION",
 		Short: "Download and verify a disk; VERSION may be latest or a channel",
@@ -64,9 +66,9 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.BoolVar(&asJSON, "json", false, "also print the summary on standard output, as one line of JSON")
 	f.StringVar(&seedFlags.Member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&seedFlags.AsIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
-	as.Add(cmd)
+	input.AddFormatFlags(cmd, &as)
 	follow.add(cmd)
-	verify.Add(cmd)
+	input.AddTrustFlags(cmd, &verify)
 	f.StringVar(&env.Conn.Zone, "zone", "", "prefer replicas in this zone, if it has a healthy one (LOGGIA_ZONE)")
 	f.StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
@@ -84,10 +86,10 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		if err != nil {
 			return err
 		}
-		if seed == "" && seedFlags != (imagefile.InputFlags{}) {
+		if seed == "" && !seedFlags.IsDefault() {
 			return clierr.Usagef("--member and --as-is apply to --seed, which is not set")
 		}
-		if err := as.Resolve(out, cmd.Flags().Changed("format"), env.UI.Err); err != nil {
+		if err := as.Resolve(out, cmd.Flags().Changed("format"), env.UI); err != nil {
 			return err
 		}
 		if err := follow.check(cmd, n[2], out); err != nil {
@@ -165,10 +167,10 @@ type Target struct {
 	deltas pull.DeltaMode
 	noSync bool
 	asJSON bool
-	Format imagefile.OutputFlags
-	verify trust.Flags
+	Format imagefile.Output
+	verify trust.Options
 
-	seedFlags imagefile.InputFlags
+	seedFlags imagefile.Input
 }
 
 // Download pulls one disk of a resolved version, shows the progress and prints a summary.
@@ -176,7 +178,7 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	if err := trust.CheckUsable(v, ui.Err); err != nil {
 		return err
 	}
-	d, err := describe.FindDisk(v, q.Disk)
+	d, err := param.FindDisk(v, q.Disk)
 	if err != nil {
 		return err
 	}
@@ -309,7 +311,7 @@ func Run(ctx context.Context, ui *output.Printer, src pull.Source, o pull.Option
 		return pull.Run(ctx, src, o)
 	}
 
-	if output.IsTerminal(ui.Out) {
+	if terminal.IsTerminal(ui.Out) {
 		return pull.Progress{}, clierr.Usagef("--output -: standard output is a terminal; redirect it or name a file")
 	}
 	o.TempDir = os.TempDir()

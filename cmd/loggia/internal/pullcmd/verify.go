@@ -14,20 +14,21 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	transfer "loggia/transfer/publish"
 )
 
 func Verify(env *cli.Env) *cobra.Command {
-	var flags imagefile.InputFlags
+	var flags imagefile.Input
 	var disk, region string
 	var check v1.CheckRequest
 	cmd := &cobra.Command{
@@ -48,7 +49,7 @@ the exit code still reports what it found.`,
 	cmd.Flags().StringVar(&check.Store, "store", "", "with --region: only this store (default: all)")
 	cmd.Flags().BoolVar(&check.Quick, "quick", false, "with --region: check only that objects exist with the right size")
 	cmd.Flags().BoolVar(&check.Repair, "repair", false, "with --region: repair damaged replicas from intact copies of their chunks")
-	flags.Add(cmd)
+	input.AddImageFlags(cmd, &flags)
 	cmd.Flags().StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -67,7 +68,7 @@ the exit code still reports what it found.`,
 	return cmd
 }
 
-func printRoot(ctx context.Context, ui *output.Printer, file string, flags imagefile.InputFlags, which string) error {
+func printRoot(ctx context.Context, ui *output.Printer, file string, flags imagefile.Input, which string) error {
 	local, err := imagefile.Open(ctx, ui, file, flags, which)
 	if err != nil {
 		return err
@@ -95,7 +96,7 @@ func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) 
 }
 
 // compare verifies the file args[0] against a disk of the version args[1].
-func compare(ctx context.Context, env *cli.Env, args []string, flags imagefile.InputFlags, which string) error {
+func compare(ctx context.Context, env *cli.Env, args []string, flags imagefile.Input, which string) error {
 	ui := env.UI
 	isDevice := imagefile.IsDevice(args[0])
 	flags.AsIs = flags.AsIs || isDevice // the end of a device may hold anything
@@ -139,7 +140,7 @@ func compare(ctx context.Context, env *cli.Env, args []string, flags imagefile.I
 }
 
 func findDisk(ctx context.Context, env *cli.Env, version, which string) (v1.Disk, error) {
-	n, err := input.SplitName(version, 3)
+	n, err := param.SplitName(version, 3)
 	if err != nil {
 		return v1.Disk{}, err
 	}
@@ -152,7 +153,7 @@ func findDisk(ctx context.Context, env *cli.Env, version, which string) (v1.Disk
 	if err != nil {
 		return v1.Disk{}, err
 	}
-	return describe.FindDisk(v, which)
+	return param.FindDisk(v, which)
 }
 
 // prefix is the first size bytes of a disk.
@@ -175,7 +176,7 @@ func (p prefix) NextData(off int64) (start, end int64, err error) {
 // resolveVersion looks up a version, and says which one latest or a channel stands for.
 func resolveVersion(ctx context.Context, cl *client.Client, n []string, region string, log io.Writer) (v1.Version, error) {
 	v, err := cl.Version(ctx, n[0], n[1], n[2], region)
-	if err == nil && input.InvalidVersion(n[2]) {
+	if err == nil && param.InvalidVersion(n[2]) {
 		fmt.Fprintln(log, printable.Line(strings.Join(n, "/")+" is version "+v.Name))
 	}
 	return v, err

@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/rescue"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )
@@ -25,7 +26,7 @@ const onlyFromBackup = "Only a backup restores tenants, principals, roles, token
 
 func importCommand(env *cli.Env) *cobra.Command {
 	var stores storeFlags
-	var verify trust.Flags
+	var verify trust.Options
 	var o rescue.ImportOptions
 	cmd := &cobra.Command{
 		Use:   "import [GALLERY...]",
@@ -48,7 +49,7 @@ An encrypted version needs the key of its store's region, and an encryption set 
 	f.BoolVar(&stores.allowIncomplete, "allow-incomplete", false,
 		"also import the definitions that are in doubt, although a version may be missing, revoked or deleted")
 	stores.add(cmd)
-	verify.Add(cmd)
+	input.AddTrustFlags(cmd, &verify)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
 		ctx := cmd.Context()
 		for _, name := range args {
@@ -56,7 +57,7 @@ An encrypted version needs the key of its store's region, and an encryption set 
 				return err
 			}
 		}
-		o.Regions, err = input.ParseRegions(*regions)
+		o.Regions, err = param.ParseRegions(*regions)
 		if err := cmp.Or(err, verify.Load()); err != nil {
 			return err
 		}

@@ -11,17 +11,17 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/pullcmd"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/rescue"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/node/data/catalog"
 	"loggia/transfer/pull"
 )
@@ -31,8 +31,8 @@ type pullOptions struct {
 	out, disk string
 	noSync    bool
 	permit    rescue.Permit
-	as        imagefile.OutputFlags
-	verify    trust.Flags
+	as        imagefile.Output
+	verify    trust.Options
 }
 
 // choice is the disk that a pull writes.
@@ -64,14 +64,14 @@ named by its root. Each chunk comes from a store that has it intact. If none has
 		"resolve latest or a channel even if the definition is in doubt, or has encrypted versions that cannot be read")
 	f.BoolVar(&o.noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
 	o.stores.add(cmd)
-	o.as.Add(cmd)
-	o.verify.Add(cmd)
+	input.AddFormatFlags(cmd, &o.as)
+	input.AddTrustFlags(cmd, &o.verify)
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cmp.Or(o.check(args[0]), o.verify.Load()); err != nil {
 			return err
 		}
-		if err := o.as.Resolve(o.out, cmd.Flags().Changed("format"), ui.Err); err != nil {
+		if err := o.as.Resolve(o.out, cmd.Flags().Changed("format"), ui); err != nil {
 			return err
 		}
 		return o.run(cmd.Context(), ui, args[0])

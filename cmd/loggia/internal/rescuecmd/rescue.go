@@ -10,10 +10,10 @@ import (
 
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/internal/budget"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 )
 
 // maxDamageShown limits the warnings about single entries.

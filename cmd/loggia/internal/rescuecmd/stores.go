@@ -15,7 +15,7 @@ import (
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/limit"
 	"loggia/blobstore/s3"
-	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
 	"loggia/internal/budget"
@@ -133,11 +133,11 @@ func (f *storeFlags) parseStore(text string) (config.Store, error) {
 
 	c := f.s3
 	c.Bucket, c.Prefix, _ = strings.Cut(strings.TrimRight(path, "/"), "/")
-	c.Endpoint = cmp.Or(c.Endpoint, input.Getenv("AWS_ENDPOINT_URL_S3", ""), input.Getenv("AWS_ENDPOINT_URL", ""))
-	c.Region = cmp.Or(c.Region, input.Getenv("AWS_REGION", ""), input.Getenv("AWS_DEFAULT_REGION", ""))
+	c.Endpoint = cmp.Or(c.Endpoint, param.Getenv("AWS_ENDPOINT_URL_S3", ""), param.Getenv("AWS_ENDPOINT_URL", ""))
+	c.Region = cmp.Or(c.Region, param.Getenv("AWS_REGION", ""), param.Getenv("AWS_DEFAULT_REGION", ""))
 	c.Insecure = strings.HasPrefix(strings.ToLower(c.Endpoint), "http://")
 	if !c.Insecure { // the shell's bundle is meant for whichever endpoints use TLS
-		c.CAFile = cmp.Or(c.CAFile, input.Getenv("AWS_CA_BUNDLE", ""))
+		c.CAFile = cmp.Or(c.CAFile, param.Getenv("AWS_CA_BUNDLE", ""))
 	}
 	if c.Endpoint == "" {
 		return config.Store{}, clierr.Usagef("--store %s: name its service with --s3-endpoint, such as https://s3.amazonaws.com", text)
@@ -145,14 +145,14 @@ func (f *storeFlags) parseStore(text string) (config.Store, error) {
 
 	switch {
 	case c.CredentialsFile != "":
-		c.Profile = input.Getenv("AWS_PROFILE", "")
-	case input.Getenv("AWS_ACCESS_KEY_ID", "") == "":
+		c.Profile = param.Getenv("AWS_PROFILE", "")
+	case param.Getenv("AWS_ACCESS_KEY_ID", "") == "":
 		return config.Store{}, clierr.Usagef("--store %s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "+
 			"or pass --s3-credentials-file", text)
 	default:
 		c.AccessKeyEnv = "AWS_ACCESS_KEY_ID"
 		c.SecretKeyEnv = "AWS_SECRET_ACCESS_KEY"
-		if input.Getenv("AWS_SESSION_TOKEN", "") != "" {
+		if param.Getenv("AWS_SESSION_TOKEN", "") != "" {
 			c.SessionTokenEnv = "AWS_SESSION_TOKEN"
 		}
 	}

@@ -11,16 +11,16 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/publishcmd"
+	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 )
 
 // maxChangesWarned limits the number of changes that WarnOfLaterChanges lists individually.

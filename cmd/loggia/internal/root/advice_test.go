@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestVerbsOfOtherTools(t *testing.T) {

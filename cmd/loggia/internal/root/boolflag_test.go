@@ -3,7 +3,7 @@ package root
 import (
 	"testing"
 
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestBooleanFlagsAcceptYesAndNo(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestClientIDThatLosesToASavedToken(t *testing.T) {

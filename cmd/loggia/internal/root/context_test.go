@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 // isolateUser gives a test an empty home directory and no connection variables.

@@ -14,6 +14,7 @@ import (
 	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
@@ -109,7 +110,7 @@ func warnOfDash(ui *output.Printer, cmd *cobra.Command) {
 // names a file and the format comes from the environment.
 func checkFormat(ui *output.Printer, cmd *cobra.Command) error {
 	if f := cmd.LocalNonPersistentFlags().Lookup("output"); f != nil {
-		ui.Format = input.Getenv("LOGGIA_OUTPUT", "table")
+		ui.Format = param.Getenv("LOGGIA_OUTPUT", "table")
 	}
 	ui.Format = strings.ToLower(ui.Format)
 	if ui.Format == "csv" && cmd.Annotations[output.CSVAnnotation] != "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/cmd/loggia/internal/complete"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestDoctorProbes(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/doctor"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/printable"
 )
@@ -100,7 +101,7 @@ func inputForField(cmd *cobra.Command, path string) string {
 	}
 	if path == "version" {
 		for _, arg := range slices.Backward(cmd.Flags().Args()) {
-			if parts := strings.Split(arg, "/"); len(parts) == 3 && input.InvalidVersion(parts[2]) {
+			if parts := strings.Split(arg, "/"); len(parts) == 3 && param.InvalidVersion(parts[2]) {
 				return fmt.Sprintf("version %.80q", parts[2])
 			}
 		}

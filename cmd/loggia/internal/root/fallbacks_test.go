@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/workflow/contexts"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestContextLearnsTheNodesOfItsRegion(t *testing.T) {

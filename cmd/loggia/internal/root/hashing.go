@@ -1,8 +1,8 @@
 package root
 
 import (
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
 )
@@ -18,10 +18,10 @@ const (
 // self-test.
 func selectHashKernel(ui *output.Printer) error {
 	variable := digest.KernelVariable
-	if input.Getenv(variable, "") == "" && len(input.Getenv(oldKernelVariable, "")) < minChecksumLength {
+	if param.Getenv(variable, "") == "" && len(param.Getenv(oldKernelVariable, "")) < minChecksumLength {
 		variable = oldKernelVariable
 	}
-	if err := digest.SelectKernel(input.Getenv(variable, "")); err != nil {
+	if err := digest.SelectKernel(param.Getenv(variable, "")); err != nil {
 		return clierr.Usagef("%s: %v", variable, err)
 	}
 	if warning := digest.Kernel().Warning(); warning != "" {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/internal/digest"
 )
 

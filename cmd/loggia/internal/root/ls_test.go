@@ -10,7 +10,7 @@ import (
 
 	"loggia/api/respond"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 )
 

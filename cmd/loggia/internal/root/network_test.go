@@ -25,10 +25,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/workflow/dev"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"loggia/api/respond"
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 )
 

@@ -21,7 +21,6 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/clustercmd"
 	"loggia/cmd/loggia/internal/complete"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/deploycmd"
 	"loggia/cmd/loggia/internal/gallerycmd"
 	"loggia/cmd/loggia/internal/hostcmd"
@@ -37,6 +36,8 @@ import (
 	"loggia/cmd/loggia/internal/statuscmd"
 	"loggia/cmd/loggia/internal/usagecmd"
 	"loggia/cmd/loggia/internal/versioncmd"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/budget"
 	"loggia/internal/clierr"
 )
@@ -44,7 +45,7 @@ import (
 // New returns the loggia command with all its subcommands.
 func New(version string, out, errOut io.Writer) *cobra.Command {
 	ui := &output.Printer{Out: out, Err: errOut}
-	conn := &connection.Settings{UI: ui, Agent: "loggia/" + version, Context: context.Background()}
+	conn := connection.New(context.Background(), ui, "loggia/"+version)
 	env := &cli.Env{UI: ui, Conn: conn, Version: version}
 	root := &cobra.Command{
 		Use:   "loggia",
@@ -79,7 +80,7 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		if err := checkEmptyFlags(ui, cmd); err != nil {
 			return err
 		}
-		if err := conn.Scope.ResolveIDs(cmd, args); err != nil {
+		if err := input.ResolveIDs(&conn.Scope, cmd, args); err != nil {
 			return err
 		}
 		if err := cmp.Or(checkRequired(cmd), checkFormat(ui, cmd)); err != nil {
@@ -89,9 +90,10 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		return checkOutputFile(ui, cmd)
 	}
 	root.SetFlagErrorFunc(flagError)
-	conn.AddFlags(root)
+	input.AddConnectionFlags(root, conn)
+	_ = root.RegisterFlagCompletionFunc("context", complete.Contexts) // fails only for an unknown flag
 	f := root.PersistentFlags()
-	f.StringVarP(&ui.Format, "output", "o", input.Getenv("LOGGIA_OUTPUT", "table"),
+	f.StringVarP(&ui.Format, "output", "o", param.Getenv("LOGGIA_OUTPUT", "table"),
 		"output format: table, json or yaml (for pull: the output file)")
 	profileDir := f.String("profile", "", "write CPU, heap and blocking profiles to this directory")
 	root.AddCommand(commands(env)...)

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestMaintenanceNamesHostsAndStaysScriptable(t *testing.T) {

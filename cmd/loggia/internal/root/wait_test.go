@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestWaitDoesNotRetryADeniedStream(t *testing.T) {

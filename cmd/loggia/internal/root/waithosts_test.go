@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/exit"
 )
 
 func TestWaitForHosts(t *testing.T) {

@@ -10,12 +10,13 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/dev"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/internal/atomicfile"
 	"loggia/internal/hostfs"
+	"loggia/internal/terminal"
 	"loggia/node/config"
 )
 
@@ -62,7 +63,7 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 				return err
 			}
 			secretsInFile := envFile != "" && envFile != "-"
-			if secretsInFile && !output.IsTerminal(env.UI.Err) { // whoever reads the log could use a login link
+			if secretsInFile && !terminal.IsTerminal(env.UI.Err) { // whoever reads the log could use a login link
 				fmt.Fprintf(env.UI.Err, "web console: %s/ui/ (loggia ui prints a login link)\n", cluster.URLs[0])
 				return nil
 			}

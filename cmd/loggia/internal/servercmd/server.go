@@ -18,12 +18,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/exit"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/workflow/dev"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/setup"
 	"loggia/internal/backoff"
 	"loggia/internal/budget"
@@ -56,7 +56,7 @@ SIGHUP reloads the log level, host names, certificates and store credentials.`,
 func NodeFlags(cmd *cobra.Command) func() (config.Options, error) {
 	var file string
 	f := cmd.Flags()
-	f.StringVar(&file, "config", input.Getenv("LOGGIA_SERVER_CONFIG", ""), "YAML configuration file (LOGGIA_SERVER_CONFIG)")
+	f.StringVar(&file, "config", param.Getenv("LOGGIA_SERVER_CONFIG", ""), "YAML configuration file (LOGGIA_SERVER_CONFIG)")
 	for _, s := range config.Settings() {
 		f.String(s.Flag, "", s.Help+" ("+s.Env()+")")
 	}

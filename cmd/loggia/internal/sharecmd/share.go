@@ -15,11 +15,11 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/connection"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 	"loggia/internal/clierr"

@@ -12,8 +12,8 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -95,7 +95,7 @@ func urlRevoke(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&all, "all", false, "revoke every URL that loggia url list shows")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], 3)
+		n, err := param.SplitName(args[0], 3)
 		switch {
 		case err != nil:
 			return err
@@ -108,7 +108,7 @@ func urlRevoke(env *cli.Env) *cobra.Command {
 		id := args[1]
 		if path, signature, ok := strings.Cut(id, "?"+v1.SignatureParam+"="); ok {
 			id, _, _ = strings.Cut(signature, ".")
-			if pinned := urlVersion.FindStringSubmatch(path); pinned != nil && input.InvalidVersion(n[2]) {
+			if pinned := urlVersion.FindStringSubmatch(path); pinned != nil && param.InvalidVersion(n[2]) {
 				n[2] = pinned[1] // latest or the channel may have moved since the URL was created
 			}
 		}

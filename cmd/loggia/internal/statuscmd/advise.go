@@ -11,8 +11,8 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -70,7 +70,7 @@ scale set, and at least 3 for production. The command changes nothing.`,
 	cmd.Flags().StringVar(&region, "region", "", "check only this region (default: all target regions)")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], 3)
+		n, err := param.SplitName(args[0], 3)
 		switch {
 		case err != nil:
 			return err

@@ -14,9 +14,10 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/gallery"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 )
 
 // statusTableLimit is the default page size of the table of unhealthy versions.
@@ -85,7 +86,7 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 	return ui.Print(s, t)
 }
 
-// statusView selects the regions that a cluster with more than maxRegionLines of them lists one by one.
+// statusView selects the regions that a cluster with more than replication.MaxRegionLines of them lists one by one.
 type statusView struct {
 	wide   bool   // all
 	region string // this one, and those that need attention
@@ -95,19 +96,19 @@ type statusView struct {
 
 func (v statusView) bars(regions []v1.RegionStatus) (bars []progress.Bar) {
 	if !v.wide {
-		bars = regionBars(regions)
+		bars = replication.RegionBars(regions)
 	}
 	for _, r := range regions {
 		listed := slices.ContainsFunc(bars, func(b progress.Bar) bool { return b.Name == r.Region })
 		if !listed && (v.wide || strings.EqualFold(r.Region, v.region)) {
-			bars = append(bars, regionBar(r))
+			bars = append(bars, replication.RegionBar(r))
 		}
 	}
 	return bars
 }
 
 func (v statusView) addRegions(t *output.Table, regions []v1.Region, members []v1.Member) {
-	if !v.wide && len(regions) > maxRegionLines {
+	if !v.wide && len(regions) > replication.MaxRegionLines {
 		var nodes, stores int
 		for _, r := range regions {
 			nodes = nodes + r.Nodes
@@ -162,7 +163,7 @@ func healthyRegion(r v1.Region) bool {
 }
 
 func (v statusView) addLimits(t *output.Table, limits []v1.Limit) {
-	if !v.wide && len(limits) > maxRegionLines {
+	if !v.wide && len(limits) > replication.MaxRegionLines {
 		t.Add("limits", fmt.Sprintf("%d (see loggia limit list)", len(limits)))
 		return
 	}
@@ -264,4 +265,12 @@ func reportMirrors(ctx context.Context, ui *output.Printer, cl *client.Client) {
 			fmt.Fprintf(ui.Err, "warning: the mirror of %s/%s is not current: %s\n", m.Gallery, m.Image, printable.Line(reason))
 		}
 	}
+}
+
+// versionBars returns the progress of a version's imports or, once those have ended, of its replication.
+func (v statusView) versionBars(s v1.VersionStatus) []progress.Bar {
+	if len(s.Imports) > 0 {
+		return replication.ImportBars(s)
+	}
+	return v.bars(s.Regions)
 }

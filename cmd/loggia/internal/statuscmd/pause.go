@@ -8,8 +8,9 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
@@ -48,7 +49,7 @@ func pauseOrResume(env *cli.Env, pause bool, cmd *cobra.Command) *cobra.Command 
 		if len(args) == 0 {
 			return pauseRegions(cmd.Context(), env.UI, cl, *regions, pause)
 		}
-		n, err := input.SplitName(args[0], 3)
+		n, err := param.SplitName(args[0], 3)
 		if err != nil {
 			return err
 		}
@@ -95,7 +96,7 @@ func pauseRegions(ctx context.Context, ui *output.Printer, cl *client.Client, re
 func warnOfPausedRegions(ctx context.Context, ui *output.Printer, cl *client.Client, n []string) {
 	s, _ := cl.VersionStatus(ctx, n[0], n[1], n[2])
 	for _, r := range s.Regions {
-		if p, _ := decisiveReplica(r); p.Paused != nil && p.Paused.WholeRegion {
+		if p, _ := replication.DecisiveReplica(r); p.Paused != nil && p.Paused.WholeRegion {
 			ui.Warnf("all of %s stays paused until an operator runs loggia resume --region %[1]s", r.Region)
 		}
 	}

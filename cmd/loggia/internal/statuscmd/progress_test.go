@@ -8,6 +8,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/replication"
 )
 
 const limitNote = "limited to 12.5 MB/s by r000->*, shared by 38 transfers"
@@ -72,7 +73,7 @@ func TestVersionStatusFits(t *testing.T) {
 
 func TestProgressOfManyRegionsFitsATerminal(t *testing.T) {
 	render := func(s v1.VersionStatus) (text string) {
-		for _, b := range progressBars(s, 0) {
+		for _, b := range replication.Bars(s, 0) {
 			text += strings.Join(b.Lines(80), "\n") + "\n"
 		}
 		return text
@@ -102,15 +103,5 @@ func TestClusterStatusListsRegionsThatNeedAttention(t *testing.T) {
 	requireFits(t, render(statusView{region: "R020"}), 1000, 22, "region r020", "r020         100%")
 	if n := strings.Count(render(statusView{wide: true}), "r030"); n != 3 {
 		t.Errorf("--wide names a healthy region %d times, want as a region, in a limit and in the version", n)
-	}
-}
-
-func TestBarOfACopyingRegionIgnoresQueuedReplicas(t *testing.T) {
-	r := v1.RegionStatus{State: "Replicating", Replicas: []v1.Replica{
-		{State: "Replicating", Step: "copying", Source: "a", Rate: 1000, ETANote: "at the rate of the last 10 s"},
-		{State: "Unknown", Step: "waiting for source"},
-	}}
-	if got := regionBar(r).Note; got != "from a" {
-		t.Errorf("got %q, want %q", got, "from a")
 	}
 }

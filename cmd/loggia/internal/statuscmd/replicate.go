@@ -15,15 +15,17 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/cmd/loggia/workflow/retarget"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 	"loggia/internal/textinput"
 )
 
@@ -112,7 +114,7 @@ func completeRequest(r *retarget.Request, name, region string) error {
 		}
 	}
 
-	targets, err := input.ParseRegions([]string{region})
+	targets, err := param.ParseRegions([]string{region})
 	switch {
 	case r.Remove && (err != nil || strings.ContainsAny(region, ",=")):
 		return clierr.Usagef("--remove-region %q: must be the name of one region", region)
@@ -238,7 +240,7 @@ type regionPass struct {
 
 // pollRegion also sets the note of each version.
 func pollRegion(ctx context.Context, cl *client.Client, region string, versions []*retarget.Change) (pass regionPass, _ error) {
-	shown := failing
+	shown := replication.Failing
 	for _, c := range versions {
 		s, err := cl.VersionStatus(ctx, c.Version.Gallery, c.Version.Image, c.Version.Name)
 		if errors.Is(err, gallery.ErrNotFound) {
@@ -249,31 +251,31 @@ func pollRegion(ctx context.Context, cl *client.Client, region string, versions 
 			return pass, err
 		}
 
-		now := waiting
+		now := replication.Waiting
 		switch i := slices.IndexFunc(s.Regions, func(r v1.RegionStatus) bool { return r.Region == region }); {
 		case s.Reason != "":
-			now, c.Note = failing, "its import has failed: "+s.LastError
+			now, c.Note = replication.Failing, "its import has failed: "+s.LastError
 		case len(s.Imports) > 0:
 			c.Note = "importing"
 		case i < 0 && s.StateAge > 0:
 			c.Note = "the node has no leader"
 		case i < 0:
-			now, c.Note = failing, "it no longer targets the region"
+			now, c.Note = replication.Failing, "it no longer targets the region"
 		case s.Regions[i].State == "Completed":
 			c.Note = "complete"
 			continue
 		default:
-			bar := regionBar(s.Regions[i])
-			now, c.Note = regionCondition(s.Regions[i]), bar.Note
-			if now == copying {
+			bar := replication.RegionBar(s.Regions[i])
+			now, c.Note = replication.RegionCondition(s.Regions[i]), bar.Note
+			if now == replication.Copying {
 				c.Note = fmt.Sprintf("%d%% at %s/s, %s", bar.Percent(), printable.Size(int64(bar.Rate)), bar.Note)
-			} else if now < paused && s.Regions[i].State != "Failed" {
-				now = waiting
+			} else if now < replication.Paused && s.Regions[i].State != "Failed" {
+				now = replication.Waiting
 			}
 		}
 
 		pass.pending = append(pass.pending, c)
-		if now < paused {
+		if now < replication.Paused {
 			pass.failed++
 		}
 		if pass.note == "" || now > shown {

@@ -14,10 +14,10 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/exit"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
@@ -45,7 +45,7 @@ func Status(env *cli.Env) *cobra.Command {
 		}
 
 		if len(args) == 1 {
-			n, err := input.SplitName(args[0], 3)
+			n, err := param.SplitName(args[0], 3)
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,9 @@ func Status(env *cli.Env) *cobra.Command {
 }
 
 // ageText returns the warning that the node's state, which is age seconds old, may be stale.
-func ageText(age float64) string { return output.StaleText(time.Duration(age * float64(time.Second))) }
+func ageText(age float64) string {
+	return replication.StaleText(time.Duration(age * float64(time.Second)))
+}
 
 // warnIfStale warns if a response came from a node whose state may be stale. age is the response's StateAge, in seconds.
 func warnIfStale(ui *output.Printer, age float64) {
@@ -121,16 +123,6 @@ func watchStatus(ctx context.Context, ui *output.Printer, cl *client.Client, ver
 	return err
 }
 
-// progressBars returns the progress of a version. If age is set, the first bar says that the state may be stale.
-func progressBars(s v1.VersionStatus, age float64) []progress.Bar {
-	bars := statusView{}.versionBars(s)
-	if age > 0 && len(bars) > 0 {
-		bars[0].Note = bars[0].Note + "; " + ageText(age)
-		bars[0].KeepNote = true
-	}
-	return bars
-}
-
 func replicaTable(list ...v1.VersionStatus) output.Table {
 	t := output.Table{
 		Wide: true,
@@ -162,9 +154,9 @@ func replicaTable(list ...v1.VersionStatus) output.Table {
 				}
 
 				t.Add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, shownState(p.State, p.Unavailable),
-					describe.DiskName(p.LUN), fmt.Sprint(p.Slot), p.Store,
+					param.DiskName(p.LUN), fmt.Sprint(p.Slot), p.Store,
 					printable.Size(p.Total), printable.Size(p.Have), printable.Size(p.Sent), leftText(p), rate, eta,
-					printable.Dash(sourceText(p)), printable.Dash(stepText(p)), fmt.Sprint(p.Retries),
+					printable.Dash(sourceText(p)), printable.Dash(replication.StepText(p)), fmt.Sprint(p.Retries),
 					printable.Dash(p.Priority), printable.Size(p.BytesRead), fault)
 			}
 		}
@@ -220,24 +212,6 @@ func sourceText(p v1.Replica) string {
 		return p.Source
 	}
 	return strings.Join(out, ", ")
-}
-
-// stepText describes a replica's current step, or its next step and when that starts.
-func stepText(p v1.Replica) string {
-	text := p.Step
-	switch {
-	case p.Paused != nil:
-		text += " since " + p.Paused.Since.Local().Format(time.TimeOnly)
-		if p.Paused.By != "" {
-			text += " by " + p.Paused.By
-		}
-	case !p.StepAt.IsZero():
-		text += " at " + p.StepAt.Local().Format(time.TimeOnly)
-	}
-	if p.Age > 0 {
-		text += fmt.Sprintf(" (%.0f s ago)", p.Age)
-	}
-	return text
 }
 
 func statusTable(s v1.Status, view statusView) output.Table {

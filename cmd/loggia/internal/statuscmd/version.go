@@ -7,6 +7,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/internal/printable"
 )
 
@@ -19,13 +20,13 @@ const (
 // printVersionStatus prints a row per region, followed by the errors and limits, which are too long for a column.
 func printVersionStatus(ui *output.Printer, s v1.VersionStatus) error {
 	printWrapped(ui, fmt.Sprintf("%s/%s/%s: %s", s.Gallery, s.Image, s.Name, stateText(s)))
-	printWrapped(ui, "regions: "+conditionCounts(s.Regions))
-	for _, b := range ImportBars(s) {
+	printWrapped(ui, "regions: "+replication.ConditionCounts(s.Regions))
+	for _, b := range replication.ImportBars(s) {
 		printWrapped(ui, b.Text())
 	}
 	listed := s.Regions
 	if len(listed) > maxRegionRows {
-		listed = mostUrgent(listed, maxRegionRows)
+		listed = replication.MostUrgent(listed, maxRegionRows)
 	}
 	if len(listed) > 0 {
 		fmt.Fprintln(ui.Out)
@@ -51,7 +52,7 @@ func printVersionStatus(ui *output.Printer, s v1.VersionStatus) error {
 func regionProgressTable(regions []v1.RegionStatus) output.Table {
 	t := output.Table{Head: []string{"REGION", "STATE", "REPLICAS", "DONE", "SENT", "RATE", "ETA", "STEP"}, Secondary: []string{"STEP"}}
 	for _, r := range regions {
-		b := regionBar(r)
+		b := replication.RegionBar(r)
 		var complete int
 		var sent int64
 		for _, p := range r.Replicas {
@@ -74,10 +75,10 @@ func regionProgressTable(regions []v1.RegionStatus) output.Table {
 			eta = b.ETA.Round(time.Second).String()
 		}
 
-		p, _ := decisiveReplica(r)
-		t.Add(output.Clip(r.Region, regionNameWidth), shownState(r.State, r.Unavailable),
+		p, _ := replication.DecisiveReplica(r)
+		t.Add(printable.Clip(r.Region, regionNameWidth), shownState(r.State, r.Unavailable),
 			fmt.Sprintf("%d/%d", complete, len(r.Replicas)), fmt.Sprintf("%d%%", done),
-			printable.Size(sent), rate, eta, printable.Dash(activityText(p)))
+			printable.Size(sent), rate, eta, printable.Dash(replication.ActivityText(p)))
 	}
 	return t
 }
@@ -86,13 +87,13 @@ func regionProgressTable(regions []v1.RegionStatus) output.Table {
 func regionRemarks(listed, all []v1.RegionStatus) (notes []string) {
 	names := map[string][]string{}
 	for _, r := range all {
-		p, _ := decisiveReplica(r)
-		names[remarkText(p)] = append(names[remarkText(p)], r.Region)
+		p, _ := replication.DecisiveReplica(r)
+		names[replication.RemarkText(p)] = append(names[replication.RemarkText(p)], r.Region)
 	}
 	for _, r := range listed {
-		p, _ := decisiveReplica(r)
-		if remark := remarkText(p); remark != "" && names[remark] != nil {
-			notes = append(notes, output.Abridge(names[remark], 5)+": "+remark)
+		p, _ := replication.DecisiveReplica(r)
+		if remark := replication.RemarkText(p); remark != "" && names[remark] != nil {
+			notes = append(notes, printable.Abridge(names[remark], 5)+": "+remark)
 			delete(names, remark)
 		}
 	}

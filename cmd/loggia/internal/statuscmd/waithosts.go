@@ -16,9 +16,9 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/exit"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
@@ -63,11 +63,11 @@ func (g hostGoal) check(cmd *cobra.Command, name string) error {
 		return clierr.Usagef("--for counts regions; with --hosts, use --percent")
 	case given("through-failures") && given("max-failed"):
 		return clierr.Usagef("--through-failures and --max-failed cannot be used together")
-	case !input.InvalidVersion(name):
+	case !param.InvalidVersion(name):
 		return clierr.Usagef("--hosts: the version must be a channel or latest, not %q; loggia host list shows who holds a version", name)
 	case !(g.percent > 0 && g.percent <= 100):
 		return clierr.Usagef("--percent %v: must be above 0 and at most 100", g.percent)
-	case given("version") && input.InvalidVersion(g.version):
+	case given("version") && param.InvalidVersion(g.version):
 		return clierr.Usagef("--version %.80q: must be a number such as 1.2.0", g.version)
 	case g.maxFailed < 0:
 		return clierr.Usagef("--max-failed %d: must not be negative", g.maxFailed)
@@ -88,7 +88,7 @@ func (g hostGoal) checkVersion(r v1.Rollout) (others []string, err error) {
 	}
 	if !slices.Contains(r.Wanted, g.version) || len(r.Wanted) > 1 && strings.HasSuffix(r.Follow, "/latest") {
 		return nil, someFailed(fmt.Sprintf("%s is %s for these hosts, not %s; release that version in their regions",
-			r.Follow, cmp.Or(output.Abridge(others, maxListedHosts), strings.Join(r.Wanted, ", ")), g.version))
+			r.Follow, cmp.Or(printable.Abridge(others, maxListedHosts), strings.Join(r.Wanted, ", ")), g.version))
 	}
 	return others, nil
 }
@@ -191,7 +191,7 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				}
 			case met:
 				if len(others) > 0 {
-					ui.Warnf("%s is staged by region, and stays at %s", query.Image, output.Abridge(others, maxListedHosts))
+					ui.Warnf("%s is staged by region, and stays at %s", query.Image, printable.Abridge(others, maxListedHosts))
 				}
 				if leftOut > 0 {
 					ui.Warnf("not waited for: %d of the hosts, which are offline, new or in a region without a release; "+

@@ -10,8 +10,8 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/hostreport"

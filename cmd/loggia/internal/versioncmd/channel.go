@@ -15,9 +15,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/lookup"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -39,7 +39,7 @@ For an application, write GALLERY/@APP in these commands.`,
 // onChannel is like cli.Env.CallWithName for a command whose first argument is GALLERY/IMAGE/CHANNEL.
 func onChannel(env *cli.Env, run cli.Action) func(*cobra.Command, []string) error {
 	return env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], 3)
+		n, err := param.SplitName(args[0], 3)
 		if err != nil {
 			return clierr.Usagef("%.200q: must be GALLERY/IMAGE/CHANNEL, such as prod/debian/stable", args[0])
 		}
@@ -391,7 +391,7 @@ func rollbackWarnings(before, after v1.Channel) (warnings []string) {
 
 	for _, o := range outcomes {
 		warnings = append(warnings,
-			fmt.Sprintf("hosts in %s still get %s: the rollback %s", output.Abridge(regions[o], 5), o.version, o.why))
+			fmt.Sprintf("hosts in %s still get %s: the rollback %s", printable.Abridge(regions[o], 5), o.version, o.why))
 	}
 	return warnings
 }

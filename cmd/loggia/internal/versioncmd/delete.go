@@ -11,16 +11,17 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/exit"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/terminal"
 )
 
 func versionDelete(env *cli.Env) *cobra.Command {
@@ -52,7 +53,7 @@ the others still are, and the command fails.`,
 		restorable := make([]bool, len(names))
 		var permanent []string
 		for i, n := range names {
-			if output.IsTerminal(env.UI.Out, env.UI.Err) {
+			if terminal.IsTerminal(env.UI.Out, env.UI.Err) {
 				if restorable[i], err = isRestorable(ctx, cl, n); err != nil {
 					return err
 				}
@@ -67,7 +68,7 @@ the others still are, and the command fails.`,
 			output.PrintWarnings(env.UI.Err, deletionWarnings(ctx, cl, names))
 			what := "version " + permanent[0]
 			if len(permanent) > 1 {
-				what = fmt.Sprintf("%d versions (%s)", len(permanent), output.Abridge(permanent, 10))
+				what = fmt.Sprintf("%d versions (%s)", len(permanent), printable.Abridge(permanent, 10))
 			}
 			if err := env.UI.Confirm(cmd, "Permanently delete "+what+" from all regions?"); err != nil {
 				return err
@@ -110,11 +111,11 @@ func versionNames(args []string) (names [][]string, _ error) {
 		if image != "" && !strings.Contains(arg, "/") {
 			arg = image + arg
 		}
-		n, err := input.SplitName(arg, 3)
+		n, err := param.SplitName(arg, 3)
 		if err != nil {
 			return nil, err
 		}
-		if len(args) > 1 && input.InvalidVersion(n[2]) {
+		if len(args) > 1 && param.InvalidVersion(n[2]) {
 			return nil, clierr.Usagef("%q: must end with a version number; nothing was deleted", arg)
 		}
 		image = n[0] + "/" + n[1] + "/"
@@ -157,7 +158,7 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		var v v1.Version
-		n, err := input.SplitName(args[0], 3)
+		n, err := param.SplitName(args[0], 3)
 		switch {
 		case err != nil:
 			return err

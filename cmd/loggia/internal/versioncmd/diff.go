@@ -8,12 +8,11 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/workflow/diff"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/printable"
+	"loggia/internal/progress"
 )
 
 func Diff(env *cli.Env) *cobra.Command {
@@ -31,7 +30,7 @@ versions for that. The exit code is 0 whether or not the versions differ.`,
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		var versions [2]v1.Version
 		for i, arg := range args {
-			n, err := input.SplitName(arg, 3)
+			n, err := param.SplitName(arg, 3)
 			if err != nil {
 				return err
 			}
@@ -78,7 +77,7 @@ func diffTable(r diff.Report) output.Table {
 			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", printable.Size(d.Bytes.Added),
 				printable.Size(d.Bytes.Removed), printable.Size(d.Bytes.Shared))
 		}
-		t.Add("disk "+describe.DiskName(d.LUN), from, to, change)
+		t.Add("disk "+param.DiskName(d.LUN), from, to, change)
 	}
 	return t
 }

@@ -12,12 +12,13 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 // maxListRequests limits the concurrent requests of a list that covers many images.
@@ -36,7 +37,7 @@ func parseImageSet(env *cli.Env, args []string) (imageSet, error) {
 	if len(args) == 0 {
 		return imageSet{withShared: env.Conn.Scope.ResourceGroup == ""}, nil
 	}
-	n, err := input.SplitName(args[0], min(strings.Count(args[0], "/")+1, 2))
+	n, err := param.SplitName(args[0], min(strings.Count(args[0], "/")+1, 2))
 	if err != nil {
 		return imageSet{}, clierr.Usagef("%.200q: must be GALLERY or GALLERY/IMAGE, with no empty part", args[0])
 	}
@@ -88,7 +89,7 @@ func gather[T any](ctx context.Context, ui *output.Printer, names []string,
 	}
 	denied = slices.DeleteFunc(denied, func(name string) bool { return name == "" })
 	if len(denied) > 0 {
-		ui.Warnf("not listed, because you may not read the contents: %s", output.Abridge(denied, 5))
+		ui.Warnf("not listed, because you may not read the contents: %s", printable.Abridge(denied, 5))
 	}
 	return append([]T{}, slices.Concat(results...)...), nil // never nil, which is null in JSON
 }

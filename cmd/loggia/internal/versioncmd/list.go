@@ -11,11 +11,11 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/arm"
 	"loggia/internal/clierr"
 )
 

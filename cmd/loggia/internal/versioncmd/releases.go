@@ -13,7 +13,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/internal/printable"
 )
 
@@ -74,7 +74,7 @@ func releaseTable(rows ...release) output.Table {
 	t := output.Table{Head: []string{"IMAGE", "CHANNEL", "VERSION", "STATE", "REGIONS", "NOTE"}, Secondary: []string{"NOTE"}}
 	for _, r := range rows {
 		t.Add(r.Gallery+"/"+r.Image, r.Channel, printable.Dash(r.Version), r.State,
-			printable.Dash(strings.Join(r.Regions, ",")), printable.Dash(output.Clip(r.Note, maxNoteWidth)))
+			printable.Dash(strings.Join(r.Regions, ",")), printable.Dash(printable.Clip(r.Note, maxNoteWidth)))
 	}
 	return t
 }
@@ -214,7 +214,7 @@ func (r imageReleases) state(ctx context.Context, v v1.Version, p position) (sta
 	complete := v.State == "Completed"
 	obstacle := ""
 	if !complete {
-		complete, obstacle = statuscmd.RegionOutlook(r.status(ctx, v), p.region)
+		complete, obstacle = replication.RegionOutlook(r.status(ctx, v), p.region)
 	}
 	switch {
 	case v.Name == p.served && complete:

@@ -10,8 +10,8 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
-	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -66,7 +66,7 @@ Name an application as GALLERY/@APP.`,
 	output.AddYesFlag(cmd)
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], 2)
+		n, err := param.SplitName(args[0], 2)
 		switch {
 		case err != nil:
 			return err

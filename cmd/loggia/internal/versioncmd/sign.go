@@ -12,10 +12,11 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/trust"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -68,7 +69,7 @@ attach the result with --bundle.`,
 
 // numberedVersion refuses latest and channels, which may move to somebody else's version at any moment.
 func numberedVersion(arg string) (signing.Name, error) {
-	n, err := input.SplitName(arg, 3)
+	n, err := param.SplitName(arg, 3)
 	if err != nil {
 		return signing.Name{}, err
 	}
@@ -83,9 +84,9 @@ func sign(ctx context.Context, ui *output.Printer, cl *client.Client, n signing.
 	var bundle signature.Bundle
 	var err error
 	if o.key != "" {
-		key, err = input.ParseFile("--key", o.key, signature.ParsePrivateKey)
+		key, err = param.ParseFile("--key", o.key, signature.ParsePrivateKey)
 	} else if o.bundle != "" {
-		bundle, err = input.ParseFile("--bundle", o.bundle, signature.ParseBundle)
+		bundle, err = param.ParseFile("--bundle", o.bundle, signature.ParseBundle)
 	}
 	if err != nil {
 		return err
@@ -205,14 +206,14 @@ func Signature(env *cli.Env) *cobra.Command {
 }
 
 func verifyCommand(env *cli.Env) *cobra.Command {
-	var verify trust.Flags
+	var verify trust.Options
 	cmd := &cobra.Command{
 		Use:     "verify GALLERY/IMAGE/VERSION",
 		Short:   "Verify a version's signature without downloading it",
 		Args:    cobra.ExactArgs(1),
 		Example: "  loggia signature verify prod/debian/latest --verify-key pub.pem",
 	}
-	verify.Add(cmd)
+	input.AddTrustFlags(cmd, &verify)
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if !verify.Enabled() {
 			return clierr.Usagef("--verify-key is required: a public key in PEM")
@@ -230,7 +231,7 @@ func verifyCommand(env *cli.Env) *cobra.Command {
 }
 
 func listSignatures(ctx context.Context, cl *client.Client, arg string) ([]v1.Signature, error) {
-	n, err := input.SplitName(arg, 3)
+	n, err := param.SplitName(arg, 3)
 	if err != nil {
 		return nil, err
 	}

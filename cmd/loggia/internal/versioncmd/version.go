@@ -14,6 +14,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 )
 
@@ -71,14 +72,14 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 
 		var p v1.VersionPatch
 		if f.Changed("regions") {
-			t, err := input.ParseRegions(regions)
+			t, err := param.ParseRegions(regions)
 			if err != nil {
 				return err
 			}
 			if err := g.Check(v1.Version{Gallery: n[0], Image: n[1], Name: n[2], TargetRegions: t}); err != nil {
 				return err
 			}
-			p.TargetRegions = &t
+			p.TargetRegions, g.Named = &t, t
 		} else if g.Count > 0 {
 			v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], "")
 			if err != nil {

@@ -1,0 +1,142 @@
+package imagefile
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"loggia/agent/localimage"
+	v1 "loggia/api/v1"
+	"loggia/diskformat"
+	"loggia/internal/clierr"
+	"loggia/internal/digest"
+	"loggia/internal/hostfs"
+	"loggia/internal/progress"
+	"loggia/transfer/pull"
+)
+
+const (
+	formatAuto   = "auto"
+	azureVHDUnit = 1 << 20 // Azure takes only VHDs whose disk size is a multiple of this
+)
+
+var OutputFormats = []string{"raw", "qcow2", "vhd", "vhd-dynamic", "vhdx", "vmdk", formatAuto}
+
+// rawExtension matches the file extensions that suit a raw disk. These include no extension, and the digits at the end
+// of a name such as debian-1.2.
+var rawExtension = regexp.MustCompile(`^(img|bin|dd|iso|\d*)$`)
+
+// Output selects the format in which a disk is written.
+type Output struct {
+	Format   string
+	Compress bool
+	RoundUp  bool
+	Force    bool
+	implicit bool // the format is raw only because nothing named another
+}
+
+func (o *Output) Is(formats ...diskformat.Output) bool {
+	return slices.Contains(formats, diskformat.Output(o.Format))
+}
+
+// Resolve checks the options and the output, and replaces "auto". given says whether the user chose the format.
+func (o *Output) Resolve(out string, given bool, log progress.Log) error {
+	extension := strings.TrimPrefix(strings.ToLower(filepath.Ext(out)), ".")
+	named := diskformat.Format(extension).Readable()
+	o.implicit = !given
+	switch {
+	case o.Format == formatAuto && named && !slices.Contains(OutputFormats, extension):
+		return clierr.Usagef("--format auto: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension)
+	case o.Format == formatAuto && named:
+		o.Format = extension
+	case o.Format == formatAuto:
+		o.Format = string(diskformat.OutputRaw)
+		o.implicit = true
+		if !rawExtension.MatchString(extension) && !IsDevice(out) {
+			log.Warnf("--format auto: Loggia does not write .%s files, so %s will be a raw disk; "+
+				"use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension, out)
+		}
+	}
+
+	switch {
+	case !slices.Contains(OutputFormats, o.Format):
+		return clierr.Usagef("--format %q: must be one of %s", o.Format, strings.Join(OutputFormats, ", "))
+	case o.Compress && !o.Is(diskformat.OutputQCOW2):
+		return clierr.Usagef("--compress: requires --format qcow2, not %s", o.Format)
+	case o.RoundUp && !o.Is(diskformat.OutputVHD, diskformat.OutputVHDDynamic):
+		return clierr.Usagef("--round-up: requires --format vhd or vhd-dynamic, not %s", o.Format)
+	case IsDevice(out) && !o.Is(diskformat.OutputRaw):
+		return clierr.Usagef("--format %s: must be raw for the device %s", o.Format, out)
+	case !given && named && extension != o.Format:
+		log.Warnf("%s will be a raw disk despite its name; use --format auto to follow the extension", out)
+	}
+	return o.CheckOutput(out)
+}
+
+func IsDevice(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&fs.ModeDevice != 0
+}
+
+// CheckOverwrite refuses to replace a seed in another format with a raw disk, unless that was requested.
+func (o *Output) CheckOverwrite(out, seedPath string, seed localimage.Disk) error {
+	outInfo, outErr := os.Stat(out)
+	seedInfo, seedErr := os.Stat(seedPath)
+	switch {
+	case !o.implicit || outErr != nil || seedErr != nil || !os.SameFile(outInfo, seedInfo):
+	case seed.Image.Unpacked:
+		return clierr.Usagef("%s is compressed or an archive; choose another output, or --format raw to replace it", out)
+	case seed.Format() != diskformat.Raw:
+		return clierr.Usagef("%s is a %s image and would become raw; choose the output format with --format", out, seed.Format())
+	}
+	return nil
+}
+
+func (o *Output) warnAboutSize(size int64, log progress.Log) {
+	if o.Is(diskformat.OutputVHD, diskformat.OutputVHDDynamic) && !o.RoundUp && size%azureVHDUnit != 0 {
+		log.Warnf("Azure rejects this VHD because %d bytes is not a whole number of MiB; use --round-up", size)
+	}
+}
+
+// Apply sets the output format of a pull.
+func (o *Output) Apply(opts *pull.Options, v v1.Version, root digest.Digest) {
+	layout := func(size int64) (diskformat.Layout, error) {
+		return diskformat.NewLayout(diskformat.Output(o.Format), size, [16]byte(root[:16]), v.Published)
+	}
+	switch {
+	case o.Is(diskformat.OutputRaw):
+	case o.Is(diskformat.OutputVMDK):
+		opts.Repack = packVMDK
+	case o.Compress:
+		opts.Repack = packQCOW2
+	case o.RoundUp:
+		opts.Layout = func(size int64) (diskformat.Layout, error) {
+			l, err := layout((size + azureVHDUnit - 1) / azureVHDUnit * azureVHDUnit)
+			return roundedLayout{l}, err
+		}
+	default:
+		opts.Layout = layout
+	}
+}
+
+// roundedLayout is the layout of a VHD that --round-up has padded. It has its own name, so that a pull never resumes
+// from the partial file of an unpadded VHD, whose footer would lie in the padding.
+type roundedLayout struct{ diskformat.Layout }
+
+func (l roundedLayout) Name() string { return l.Layout.Name() + "-rounded" }
+
+// TempDirFor returns the directory for the temporary files of a pull: that of the output, or the system's temporary
+// directory if the output is not a file, or if its file system cannot hold such files.
+func TempDirFor(out string) string {
+	if out == Stdio || IsDevice(out) {
+		return os.TempDir()
+	}
+	dir := filepath.Dir(out)
+	if features, err := hostfs.Probe(dir); err == nil && !features.Unlinked {
+		return os.TempDir()
+	}
+	return dir
+}
