@@ -107,6 +107,16 @@ type ImageVersion struct {
 	// Restored is the index of the entry that last undid a soft deletion of the version in a recovered cluster. A takeover
 	// does not delete it again. Only apply sets it.
 	Restored uint64 `cbor:"46,keyasint,omitempty" since:"17"`
+
+	// ImportedFile is set if all disks were imported from one file with a checksum. Only apply sets it.
+	ImportedFile ImportedFile `cbor:"47,keyasint,omitzero" since:"18"`
+}
+
+// ImportedFile identifies the content of an import. The fields are those of ImportOptions.
+type ImportedFile struct {
+	Checksum string `cbor:"1,keyasint,omitempty"`
+	Member   string `cbor:"2,keyasint,omitempty"`
+	AsIs     bool   `cbor:"3,keyasint,omitempty"`
 }
 
 // DiskImport is a version's disk that is still to be imported. It moves to Disks when the import completes.

@@ -129,6 +129,12 @@ func (c *Client) DeleteVersion(ctx context.Context, g, i, v string, p Preconditi
 	return c.do(ctx, call{method: remove, path: versionPath(g, i, v), header: p.header()})
 }
 
+// DiscardFailedImport removes a version whose import has failed and left no disk, so that its name can be used again.
+// Unlike DeleteVersion, it needs only the right to add versions, and a CanNotDelete lock on a parent does not block it.
+func (c *Client) DiscardFailedImport(ctx context.Context, g, i, v string, p Precondition) error {
+	return c.do(ctx, call{method: remove, path: versionPath(g, i, v, "failed-import"), header: p.header()})
+}
+
 // VersionStatus describes every replica of a version.
 func (c *Client) VersionStatus(ctx context.Context, g, i, v string) (v1.VersionStatus, error) {
 	return fetch[v1.VersionStatus](ctx, c, versionPath(g, i, v, "status"), nil)

@@ -21,6 +21,7 @@ type VersionService interface {
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
+	DiscardFailedImport(context.Context, gallery.VersionRef, resource.Write) error
 	// Pause pauses a version's replication in the given regions, or in all if there are none.
 	Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
 	Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
@@ -101,6 +102,11 @@ func (h *Handler) DeleteVersion(r *http.Request) error {
 	return remove(r, versionRef, h.s.Galleries.DeleteVersion)
 }
 
+// DiscardFailedImport serves DELETE .../{i}/versions/{v}/failed-import.
+func (h *Handler) DiscardFailedImport(r *http.Request) error {
+	return remove(r, versionRef, h.s.Galleries.DiscardFailedImport)
+}
+
 func versionRef(r *http.Request) (ref gallery.VersionRef, err error) {
 	if ref.ImageRef, err = imageRef(r); err == nil {
 		ref.Version, err = gallery.ParseVersion(r.PathValue("v"))
@@ -132,6 +138,7 @@ func toVersion(v resource.Version) v1.Version {
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
 	out.Encrypted = out.EncryptionSet != ""
 	out.BIOSOnly = v.BIOSOnly
+	out.ImportedFile = v1.ImportedFile(v.ImportedFile)
 	out.DownloadCount = v.Downloads.Count
 	out.LastDownloaded = v.Downloads.Last
 	if !p.EndOfLife.IsZero() {

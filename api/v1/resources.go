@@ -57,6 +57,9 @@ type Version struct {
 	Warnings   []Warning        `json:"warnings,omitempty"`   // only in the response to a change
 	BIOSOnly   bool             `json:"biosOnly,omitempty"`   // its imported OS disk is partitioned for a BIOS, without an EFI partition
 
+	// ImportedFile is read-only, and set if the version was imported from a file with a checksum.
+	ImportedFile ImportedFile `json:"importedFile,omitzero"`
+
 	// UnconfirmedRegions is only in the response to a revocation: the regions that may not know of it yet.
 	UnconfirmedRegions []string `json:"unconfirmedRegions,omitempty"`
 	// Hosts is only in the response to a revocation, and only if a host holds the version.
@@ -129,6 +132,13 @@ type Import struct {
 	AsIs     bool   `json:"asIs,omitempty"`           // do not unpack the file or check that it is a disk
 	Reason   string `json:"reason,omitempty"`         // why it failed; write the version again to retry
 	Message  string `json:"message,omitempty"`
+}
+
+// ImportedFile identifies the file that a version was imported from.
+type ImportedFile struct {
+	Checksum string `json:"checksum,omitempty"` // sha256:HEX or sha512:HEX of the file as downloaded
+	Member   string `json:"member,omitempty"`   // the disk's name in an archive
+	AsIs     bool   `json:"asIs,omitempty"`     // the file was not unpacked
 }
 
 // TargetRegion is a region that a version is replicated to.

@@ -100,6 +100,9 @@ type VersionDelete struct {
 	If  Precondition       `cbor:"2,keyasint,omitzero"`
 	// Purge deletes the version permanently, even if its gallery has soft delete.
 	Purge bool `cbor:"3,keyasint,omitempty" since:"11"`
+	// FailedImport frees the name of a version whose import has failed and left no disk, so that it can be created
+	// again. That counts as a write, and keeps the role assignments. Any other version fails with ErrConflict.
+	FailedImport bool `cbor:"4,keyasint,omitempty" since:"18"`
 }
 
 func (*VersionPut) Kind() Kind    { return KindVersionPut }
@@ -116,4 +119,9 @@ func (c *VersionDelete) Check() error { return checkVersionRef(c.Ref) }
 
 func (c *VersionPut) Action(r Resolver) Action { return versionTarget(r, c.Version.Ref).write() }
 
-func (c *VersionDelete) Action(r Resolver) Action { return versionTarget(r, c.Ref).delete() }
+func (c *VersionDelete) Action(r Resolver) Action {
+	if c.FailedImport {
+		return versionTarget(r, c.Ref).write()
+	}
+	return versionTarget(r, c.Ref).delete()
+}

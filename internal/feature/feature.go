@@ -156,4 +156,6 @@ const (
 	LargeIndexes       = 18 // a repository has more live segments, and a completion can add them in several commands
 	UsedShares         = 18 // a disk records the share of its frames that it uses, and counts as that
 	Defragmentation    = 18 // a collection rewrites the scattered parts of current versions, and reports that
+
+	RepeatedImports = 18 // a version records the file that it was imported from, and a failed import can be discarded
 )

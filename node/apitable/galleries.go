@@ -220,6 +220,16 @@ func (h Handlers) versions() []Route {
 			Handler: noBody(h.Manage.DeleteVersion),
 		},
 		{
+			Pattern: "DELETE " + versionPath + "/failed-import",
+			ID:      "discardFailedImport",
+			Summary: "Free the name of a version whose import has failed",
+			Mode:    Write,
+			Action:  versionsType + "/write",
+			At:      authz.NewVersion,
+			Params:  conditional,
+			Handler: noBody(h.Manage.DiscardFailedImport),
+		},
+		{
 			Pattern: "GET " + versionPath + "/status",
 			ID:      "getVersionStatus",
 			Summary: "Get the state of each replica",

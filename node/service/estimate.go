@@ -23,7 +23,9 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 	v := s.o.State.View()
 	old := v.Version(ref)
 	row := gallery.ImageVersion{Ref: ref, ResourceGroup: gallery.DefaultGroup}
-	if old != nil {
+	if old != nil && request.Location != "" && old.ImportFailed() && len(old.Disks) == 0 {
+		old = nil // only a publish names a location, and it replaces a failed import
+	} else if old != nil {
 		if row, err = deepCopy(old); err != nil {
 			return out, err
 		}

@@ -293,6 +293,15 @@ func (s *Galleries) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w
 	return s.deleteIn(ctx, ref.GalleryRef, w, c)
 }
 
+// DiscardFailedImport frees the name of a version whose import has failed and left no disk.
+func (s *Galleries) DiscardFailedImport(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
+	if c := s.o.State.View().Cluster(); c != nil && c.Version < feature.RepeatedImports {
+		return errorf(gallery.ErrNotAllowed, "discarding a failed import needs cluster version %d, and this cluster has %d; "+
+			"delete the version, or upgrade all nodes", feature.RepeatedImports, c.Version)
+	}
+	return s.deleteIn(ctx, ref.GalleryRef, w, &command.VersionDelete{Ref: ref, If: precondition(w), FailedImport: true})
+}
+
 // VersionsAfter is like Versions, but iterates over the versions that follow after. Its cost depends only on the rows
 // that the caller reads.
 func (s *Galleries) VersionsAfter(_ context.Context, ref gallery.ImageRef, after *gallery.Version) (

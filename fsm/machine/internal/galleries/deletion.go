@@ -205,6 +205,9 @@ func versionDelete(e *apply.Entry, c *command.VersionDelete) (*apply.None, error
 	if err := releases.CheckNotOnChannel(e.View, row.Ref); err != nil {
 		return nil, err
 	}
+	if c.FailedImport {
+		return nil, discardFailedImport(e, row)
+	}
 	removeVersion(e, row, c.Purge)
 	return nil, nil
 }
@@ -278,6 +281,11 @@ func removeVersion(e *apply.Entry, row *gallery.ImageVersion, purge bool) {
 
 // dropVersion deletes a version's row, and what its soft-deleted row does not need, if it has one.
 func dropVersion(e *apply.Entry, row *gallery.ImageVersion) {
+	dropVersionKeepingRoles(e, row)
+	identity.DropAssignments(e.Tx, row.Scope())
+}
+
+func dropVersionKeepingRoles(e *apply.Entry, row *gallery.ImageVersion) {
 	if len(row.Imports) > 0 {
 		uploads.DiscardImports(e.Tx, row.Ref.Subscription, row.Scope())
 	}
@@ -302,5 +310,4 @@ func dropVersion(e *apply.Entry, row *gallery.ImageVersion) {
 	}
 	downloads.DropFeedDigests(e.Tx, row.Ref)
 	apply.FailOperationsOfDeleted(e.Tx, e.OperationsOfVersion(row.Ref))
-	identity.DropAssignments(e.Tx, row.Scope())
 }

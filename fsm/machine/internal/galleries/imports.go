@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/machine/internal/uploads"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // importingVersion returns a version and the position of its running import with the given id.
@@ -48,6 +49,9 @@ func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gal
 	row := *v
 	row.Disks = slices.Clone(v.Disks)
 	row.BIOSOnly = v.BIOSOnly || c.BIOSOnly
+	if o := v.Imports[i].Options; o.Checksum != "" && v.ImportsAllDisks() && e.Knows(feature.RepeatedImports) {
+		row.ImportedFile = gallery.ImportedFile{Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs}
+	}
 	domain := e.DiskDomain(v, v.Imports[i].LUN, g.Domain())
 	for n, upload := range c.Uploads {
 		d, err := uploads.ImportedDisk(e.View, upload, domain, v.Location, v.Ref.Content())
@@ -89,6 +93,24 @@ func versionImportFailed(e *apply.Entry, c *command.VersionImportFailed) (*galle
 	row.Imports[i].Message = c.Message
 	putVersion(e.Tx, &row)
 	return &row, nil
+}
+
+// discardFailedImport removes a version that a failed import has left without disks.
+func discardFailedImport(e *apply.Entry, row *gallery.ImageVersion) error {
+	name := row.Ref.String()
+	switch {
+	case !row.ImportFailed() || len(row.Disks) > 0:
+		return apply.Fail(gallery.ErrConflict, name, "it has disks, or its import is running; use loggia version delete")
+	case state.ImportedByMirror(e.View, row):
+		return apply.Fail(gallery.ErrConflict, name, "its import belongs to the image's mirror; use another version number")
+	case e.Revocation(row.Ref) != nil:
+		return apply.Fail(gallery.ErrRevoked, name, "it was revoked; use another version number")
+	case len(e.LocksAt(row.Scope())) > 0:
+		return apply.Fail(gallery.ErrLocked, name, "the version has a lock of its own; remove the lock and try again")
+	}
+	e.AddNote("failed import discarded")
+	dropVersionKeepingRoles(e, row)
+	return nil
 }
 
 // checkImports checks the imports of a new version and clears their failure fields.

@@ -78,6 +78,10 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 
 	row.ExcludedByDrain = staysExcludedByDrain(&row, old)
 	row.BIOSOnly = old != nil && old.BIOSOnly
+	row.ImportedFile = gallery.ImportedFile{}
+	if old != nil {
+		row.ImportedFile = old.ImportedFile
+	}
 	row.Restored = restoredAt(e, c, old)
 	row.Operation = e.WaitForVersion(&row)
 	row.ETag = e.Index()
