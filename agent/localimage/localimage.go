@@ -85,6 +85,15 @@ func (d Disk) CacheKey() diskformat.Stamp {
 
 // Open opens all disks of an image. The first is the OS disk. The default of o.Budget is that of the process.
 func Open(ctx context.Context, path string, o image.Options) ([]Disk, error) {
+	return openDisks(o, func(o image.Options) (*image.Image, error) { return loadImage(ctx, path, o) })
+}
+
+// OpenStream is Open for an image that can be read only once. It copies r to a scratch file.
+func OpenStream(ctx context.Context, r io.Reader, o image.Options) ([]Disk, error) {
+	return openDisks(o, func(o image.Options) (*image.Image, error) { return image.LoadStream(ctx, r, o) })
+}
+
+func openDisks(o image.Options, load func(image.Options) (*image.Image, error)) ([]Disk, error) {
 	if o.Budget == nil {
 		o.Budget = budget.OfProcess()
 	}
@@ -93,7 +102,7 @@ func Open(ctx context.Context, path string, o image.Options) ([]Disk, error) {
 		return nil, err
 	}
 	o.Zstd = dec
-	img, err := loadImage(ctx, path, o)
+	img, err := load(o)
 	if errors.Is(err, image.ErrNoRoom) {
 		err = fmt.Errorf("%w; set %s to a directory with more space", err, hostfs.TempDirVariable)
 	}

@@ -36,7 +36,10 @@ All formats of publish are supported. The node's imports configuration must allo
 an S3 bucket, use the URL of its storage account and --account. With --from-descriptor, or for a URL that
 ends in .ova, this machine also reads the start of the file, to compare its descriptor with the definition.
 
-Interrupting the wait does not stop the import. Run the same command again to keep waiting or to retry.`,
+Interrupting the wait does not stop the import. Run the same command again to keep waiting. A failed
+import is replaced by the next import, publish or copy to its name. If the version is complete, the command
+succeeds only if it has the same content and settings. Unless both imports have a --checksum, this machine
+downloads the file to compare it.`,
 	}
 	input.AddImportFlags(cmd, &o.image)
 	f := cmd.Flags()
@@ -88,7 +91,7 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 			return err
 		}
 		defer publisher.CheckImportedFirmware(cmd.Context(), v.Gallery, v.Image, v.Name)
-		err = statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, goal)
+		err = awaitCreated(cmd.Context(), env, cl, v, goal)
 		// The node reads first, since its policy may refuse the URL, and a URL may work only once.
 		if err == nil && !o.fromDescriptor && !from.AsIs && strings.EqualFold(path.Ext(u.Path), ".ova") {
 			descriptor, err := fetchDescriptor(cmd.Context(), from)
@@ -119,7 +122,9 @@ func VersionCopy(env *cli.Env) *cobra.Command {
 		Short: "Create a version from a shared, community or own version",
 		Long: `Create a version with all disks of another one, without downloading them. SOURCE is a version name, an ARM id,
 or a /SharedGalleries or /CommunityGalleries id; its version may be latest. A shared source must be available in
-the new version's home region. The copy remains when the source is unshared or deleted.`,
+the new version's home region. The copy remains when the source is unshared or deleted.
+
+If the new version exists, the command succeeds only if it has the same content and settings.`,
 		Args:    cobra.ExactArgs(2),
 		Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`,
 	}
@@ -139,45 +144,57 @@ the new version's home region. The copy remains when the source is unshared or d
 		if err != nil {
 			return err
 		}
-		sourceID, like, err := copySource(cmd.Context(), env.Conn, args[0], o.Location)
+		source, like, err := copySource(cmd.Context(), env.Conn, args[0], o.Location)
 		if err != nil {
 			return err
 		}
 
-		v, err := NewPublisher(env.UI, cl).Copy(cmd.Context(), request, sourceID, like)
+		v, err := NewPublisher(env.UI, cl).Copy(cmd.Context(), request, source, like)
 		if err != nil {
 			return err
 		}
-		return statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, goal)
+		return awaitCreated(cmd.Context(), env, cl, v, goal)
 	})
 	return cmd
 }
 
-// copySource resolves SOURCE to the id of one version. The definition is empty if the caller may not read it.
-func copySource(ctx context.Context, conn *connection.Settings, arg, region string) (id string, definition v1.Image, err error) {
+// awaitCreated waits for the version of an import or a copy, and prints it.
+func awaitCreated(ctx context.Context, env *cli.Env, cl *client.Client, v publish.Result, goal statuscmd.Goal) error {
+	if v.Existed && len(v.Imports) == 0 {
+		ReportDurable(env.UI, cl, v.Gallery+"/"+v.Image+"/"+v.Name, v)
+	}
+	if err := statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal); err != nil {
+		return err
+	}
+	return NewPublisher(env.UI, cl).CheckNotReplaced(ctx, v.Version)
+}
+
+// copySource resolves SOURCE to one version. The definition is empty if the caller may not read it.
+func copySource(ctx context.Context, conn *connection.Settings, arg,
+	region string) (v v1.Version, definition v1.Image, err error) {
 	of := conn.Scope
 	name := input.ShortSharedName(arg, "GALLERY/IMAGE/VERSION")
 	of.ResourceGroup = "" // --resource-group is that of the copy
 	if arm.IsResourceID(arg) {
 		if name, of, err = arm.ParseResourceID(arg); err != nil {
-			return "", definition, err
+			return v, definition, err
 		}
 	}
 	n, err := param.SplitName(name, 3)
 	if err != nil {
-		return "", definition, err
+		return v, definition, err
 	}
 	cl, err := conn.ClientIn(of)
 	if err != nil {
-		return "", definition, err
+		return v, definition, err
 	}
 	defer cl.Close()
-	v, err := cl.Version(ctx, n[0], n[1], n[2], region)
+	v, err = cl.Version(ctx, n[0], n[1], n[2], region)
 	if err != nil {
-		return "", definition, err
+		return v, definition, err
 	}
 	if definition, err = cl.Image(ctx, n[0], n[1]); errors.Is(err, gallery.ErrForbidden) {
 		err = nil
 	}
-	return v.ID, definition, err
+	return v, definition, err
 }

@@ -46,9 +46,9 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 	}
 
 	have, err := cl.Version(ctx, target.Gallery, target.Image, target.Version, "")
-	if err == nil {
+	if err == nil && !publish.FailedImport(have) {
 		err = b.addSourcesOfExisting(ctx, cl, &r, have, o.Base)
-	} else if errors.Is(err, gallery.ErrNotFound) {
+	} else if err == nil || errors.Is(err, gallery.ErrNotFound) {
 		b.addSettings(&r, p.Warn)
 		err = b.addSources(ctx, cl, &r, o.Base)
 	}

@@ -122,6 +122,7 @@ func (p *planner) planVersions(ctx context.Context, d *definitionPlan) error {
 func (p *planner) planVersion(ctx context.Context, d *definitionPlan, v *versionPlan, stored storedImage) error {
 	key := versionKey(d.source.Name, v.source.number)
 	existing, exists := stored.versions[key]
+	exists = exists && (existing.Revocation != nil || !publish.FailedImport(existing))
 	switch {
 	case d.Action == Conflict:
 		v.set(Skip, "its definition is in conflict")

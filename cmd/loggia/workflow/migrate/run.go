@@ -69,6 +69,9 @@ func (m Migration) copyAll(ctx context.Context, p *Plan) error {
 	onlyNew := client.Precondition{OnlyNew: true}
 	if p.gallery.Action == Create {
 		g, err := cl.PutGallery(ctx, p.newGallery, onlyNew)
+		if errors.Is(err, gallery.ErrPrecondition) { // another job has created it
+			g, err = cl.Gallery(ctx, p.newGallery.Name)
+		}
 		if stop := m.finish(ctx, p.gallery, err); err != nil {
 			return stop
 		}

@@ -114,6 +114,9 @@ func (p Publisher) supply(ctx context.Context, v v1.Version, r Request, lacking 
 // uploadAgain uploads one disk of v from its source. It returns the id of the upload, if it has opened one.
 func (p Publisher) uploadAgain(ctx context.Context, v v1.Version, d v1.Disk, r Request, lost bool) (id string, _ error) {
 	i := slices.IndexFunc(r.Sources, func(s Source) bool { return s.LUN == d.LUN })
+	if len(r.Sources) == 0 {
+		return "", cannotCure(v, "a copy cannot repair it, unlike a publish of the same content")
+	}
 	if i < 0 {
 		return "", cannotCure(v, fmt.Sprintf("the source has no disk at LUN %d", d.LUN))
 	}

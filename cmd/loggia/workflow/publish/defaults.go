@@ -105,8 +105,7 @@ func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1
 func previousVersion(all []v1.Version, number string) (v1.Version, bool) {
 	next, _ := gallery.ParseVersion(number) // checked before
 	for _, v := range slices.Backward(all) {
-		failed := slices.ContainsFunc(v.Imports, func(i v1.Import) bool { return i.Reason != "" })
-		if n, err := gallery.ParseVersion(v.Name); err == nil && n.Compare(next) < 0 && !failed && v.Revocation == nil {
+		if n, err := gallery.ParseVersion(v.Name); err == nil && n.Compare(next) < 0 && !hasFailedImport(v) && v.Revocation == nil {
 			return v, true
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"path"
 	"regexp"
 	"strings"
@@ -17,7 +16,6 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/httpclient"
 )
 
 // Machine holds the settings of an image definition that an OVF descriptor declares. A field is empty if the descriptor
@@ -128,33 +126,15 @@ const (
 
 // FetchDescriptor downloads the start of an OVA, and returns its descriptor. Errors omit the URL, which may be secret.
 func FetchDescriptor(ctx context.Context, url string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	ctx, cancel := context.WithTimeout(ctx, descriptorTimeout)
+	defer cancel()
+	body, err := download(ctx, url)
 	if err != nil {
-		return nil, errors.Unwrap(err)
+		return nil, err
 	}
+	defer body.Close()
 
-	web := http.Client{
-		Timeout:   descriptorTimeout,
-		Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
-		CheckRedirect: func(next *http.Request, via []*http.Request) error {
-			next.Header.Del("Referer")
-			if len(via) > 10 || req.URL.Scheme == "https" && next.URL.Scheme != "https" {
-				return http.ErrUseLastResponse
-			}
-			return nil
-		},
-	}
-
-	resp, err := web.Do(req)
-	if err != nil {
-		return nil, errors.Unwrap(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server responds with status %d", resp.StatusCode)
-	}
-
-	for archive := tar.NewReader(io.LimitReader(resp.Body, maxOVAHead)); ; {
+	for archive := tar.NewReader(io.LimitReader(body, maxOVAHead)); ; {
 		file, err := archive.Next()
 		if err != nil {
 			return nil, fmt.Errorf("not an uncompressed OVA that starts with its descriptor (%w)", err)

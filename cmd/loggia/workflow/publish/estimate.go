@@ -20,13 +20,18 @@ import (
 // Estimate chunks and compresses the sources as Publish would, and sends nothing.
 func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error) {
 	v := r.Version
-	if _, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, ""); err == nil {
-		if v, err = p.alreadyPublished(ctx, v, r.Sources); err != nil {
+	have, err := ifExists(p.Client.Version(ctx, v.Gallery, v.Image, v.Name, ""))
+	if err == nil && have != nil {
+		err = checkNotRevoked(*have)
+	}
+	if err != nil {
+		return v1.Estimate{}, err
+	}
+	if have != nil && !FailedImport(*have) {
+		if err := p.checkSameDisks(ctx, *have, r); err != nil {
 			return v1.Estimate{}, err
 		}
-		return p.EstimateUpdate(ctx, v, v1.VersionPatch{})
-	} else if !errors.Is(err, gallery.ErrNotFound) {
-		return v1.Estimate{}, err
+		return p.EstimateUpdate(ctx, *have, v1.VersionPatch{})
 	}
 
 	image, err := p.storedDefinition(ctx, v)

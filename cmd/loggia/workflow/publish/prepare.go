@@ -14,54 +14,48 @@ import (
 	"loggia/gallery"
 )
 
-// prepare applies the defaults, checks the rules and creates a missing gallery and definition. It returns the version
-// and the request for its uploads. If the version exists, it returns them with errVersionExists.
-func (p Publisher) prepare(ctx context.Context, r Request, made *parents) (v v1.Version, request v1.UploadRequest, err error) {
-	v = r.Version
-	found, err := p.lookUp(ctx, v)
+// plan is a valid request, completed with the defaults.
+type plan struct {
+	lookups
+	version v1.Version
+	upload  v1.UploadRequest // ensure adds the target
+}
+
+// prepare applies the defaults and checks the rules that hold whether or not the version exists. It writes nothing.
+func (p Publisher) prepare(ctx context.Context, r Request) (plan, error) {
+	found, err := p.lookUp(ctx, r.Version)
 	if err != nil {
-		return v, request, err
+		return plan{}, err
 	}
 
-	connected := found.connected
-	image := found.image
-	v = r.withDefaults(image, cmp.Or(p.Client.AwayFrom(), connected))
-	definition := r.definition()
-	if err := cmp.Or(checkTargets(v, found.regions), checkVersion(v, r.Sources), checkDefinition(definition)); err != nil {
-		return v, request, err
+	v := r.withDefaults(found.image, cmp.Or(p.Client.AwayFrom(), found.connected))
+	err = cmp.Or(checkTargets(v, found.regions), checkVersion(v, r.Sources), checkAppSizes(v, r.Sources),
+		checkDefinition(r.definition()), checkBases(r.Bases))
+	if err == nil && r.Validate != nil {
+		err = r.Validate(v)
 	}
-	if r.Validate != nil {
-		if err := r.Validate(v); err != nil {
-			return v, request, err
+	upload := v1.UploadRequest{Base: r.Bases, EncryptionSet: v.EncryptionSet, Location: otherThan(found.connected, v.Location)}
+	return plan{lookups: found, version: v, upload: upload}, err
+}
+
+// admit checks the rules for a new version, and only then creates its gallery and definition if they are missing. They
+// stay if the version is refused later, because other jobs may already use them. admit returns the version's ARM id.
+func (p Publisher) admit(ctx context.Context, r Request, pl plan) (id string, err error) {
+	v := pl.version
+	if pl.existing == nil && (len(r.Sources) > 0 || pl.image.Name == "") {
+		if err := p.checkPlacement(ctx, v, pl.upload); err != nil {
+			return "", err
 		}
 	}
-
-	request = v1.UploadRequest{Base: r.Bases, EncryptionSet: v.EncryptionSet, Location: otherThan(connected, v.Location)}
-	if found.version != nil && len(r.Sources) > 0 {
-		if err := p.checkPlacement(ctx, v, request); err != nil {
-			return v, request, err
-		}
+	if err := p.review(ctx, r, v, pl.image); err != nil {
+		return "", err
 	}
 
-	definitionID := image.ID
+	definitionID := pl.image.ID
 	if definitionID == "" {
-		if definitionID, err = p.completeDefinition(ctx, definition, v.Location, image.Name == "", made); err != nil {
-			return v, request, err
-		}
+		definitionID, err = p.completeDefinition(ctx, r.definition(), v.Location, pl.image.Name == "")
 	}
-	request.Target = definitionID + "/versions/" + v.Name
-
-	if made.definition.Name != "" { // it has no versions
-		return v, request, p.review(ctx, r, v, image)
-	}
-	switch {
-	case found.version == nil:
-		return v, request, versionExists(v, "already exists")
-	case errors.Is(found.version, gallery.ErrNotFound):
-		return v, request, p.review(ctx, r, v, image)
-	default:
-		return v, request, found.version
-	}
+	return definitionID + "/versions/" + v.Name, err
 }
 
 // lookups is what the cluster has before a publish.
@@ -69,23 +63,31 @@ type lookups struct {
 	connected string // the region of the node
 	regions   []v1.Region
 	image     v1.Image
-	version   error // of the request for the version; nil if it exists
+	existing  *v1.Version // nil if the version is missing
 }
 
 // lookUp sends its requests at once, which saves 2 round trips. The upload then uses their connections.
 func (p Publisher) lookUp(ctx context.Context, v v1.Version) (found lookups, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var imageErr error
+	var imageErr, versionErr error
 	var requests sync.WaitGroup
 	requests.Go(func() { found.image, imageErr = p.storedDefinition(ctx, v) })
-	requests.Go(func() { _, found.version = p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "") })
+	requests.Go(func() { found.existing, versionErr = ifExists(p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")) })
 	found.connected, found.regions, err = p.regions(ctx, "publish")
 	if err != nil {
 		cancel() // the others may wait for a leader
 	}
 	requests.Wait()
-	return found, cmp.Or(err, imageErr)
+	return found, cmp.Or(err, imageErr, versionErr)
+}
+
+// ifExists turns the response for a missing version into nil.
+func ifExists(v v1.Version, err error) (*v1.Version, error) {
+	if errors.Is(err, gallery.ErrNotFound) {
+		return nil, nil
+	}
+	return &v, err
 }
 
 // definition returns the definition to create if the version's is missing.
@@ -126,12 +128,11 @@ func (p Publisher) regions(ctx context.Context, op string) (connected string, al
 
 // completeDefinition returns the ARM id of a definition whose lookup has returned no id. If missing is set, the lookup
 // did not find the definition at all, and completeDefinition first tries to create it.
-func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location string, missing bool, made *parents) (string, error) {
+func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location string, missing bool) (string, error) {
 	cl := p.Client
 	if missing {
-		err := p.createDefinition(ctx, d, location, made)
-		if err != nil || made.definition.ID != "" {
-			return made.definition.ID, err
+		if id, err := p.createDefinition(ctx, d, location); err != nil || id != "" {
+			return id, err
 		}
 		// A publisher may have a role on the definition only. Older servers return an id for the gallery only.
 		if found, err := cl.Image(ctx, d.Gallery, d.Name); err == nil && found.ID != "" {
@@ -146,8 +147,8 @@ func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location 
 }
 
 // createDefinition creates a definition and, if it is missing, its gallery. A typo would go unnoticed, so it reports both
-// and names a similar one that exists. It records what it has created.
-func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location string, created *parents) error {
+// and names a similar one that exists. It returns the ARM id of the definition, or "" if it has not created it.
+func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location string) (id string, _ error) {
 	cl := p.Client
 	onlyNew := client.Precondition{OnlyNew: true}
 	similar := lookup.Suggest(ctx, cl, d.Gallery, d.Name)
@@ -159,10 +160,8 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 
 	g, err := cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)
 	report(err, "created gallery "+d.Gallery)
-	if err == nil {
-		created.gallery = g
-	} else if err := IgnoreConflict(g, err); err != nil {
-		return err
+	if err := IgnoreConflict(g, err); err != nil {
+		return "", err
 	}
 
 	made, err := cl.PutImage(ctx, d, onlyNew)
@@ -177,10 +176,7 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 	if err == nil && similar != "" && p.Warn != nil {
 		p.Warn(fmt.Sprintf("%s did not exist; did you mean %s?", name, similar))
 	}
-	if err == nil {
-		created.definition = made
-	}
-	return IgnoreConflict(made, err)
+	return made.ID, IgnoreConflict(made, err)
 }
 
 // IgnoreConflict ignores the errors that a resource already exists or that the caller may not create it. The next

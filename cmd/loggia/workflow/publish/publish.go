@@ -58,6 +58,8 @@ type Source struct {
 
 	HostCaching string      // default: None
 	Remote      *RemoteDisk // replaces Disk, only for Publish and Cure; Path is then only a label
+
+	noResume bool // another process is uploading the same file to the same target
 }
 
 func (s Source) uploadName() string {
@@ -80,34 +82,52 @@ type Result struct {
 // Publish uploads the sources and creates the version. It does not wait for replication.
 // If the version exists with the same content and settings, Publish returns it, so that a command can be repeated.
 // Publish first makes sure that such a version is readable; see Cure.
-func (p Publisher) Publish(ctx context.Context, r Request) (_ Result, err error) {
-	var made parents
-	defer func() { p.undoIfInvalid(ctx, &made, err) }()
-	v, request, err := p.prepare(ctx, r, &made)
-	result := Result{Version: v}
-	if err == nil {
-		p.checkFirmware(ctx, r)
-		p.checkNotBlank(ctx, r)
-		result.Version, err = p.create(ctx, v, request, r)
-	}
-	if (errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition)) && !hasRemote(r.Sources) {
-		result.Version, err = p.alreadyPublished(ctx, r.Version, r.Sources)
-		if err == nil {
-			r.Version = v // with the default regions
-			result, err = p.Cure(ctx, result.Version, r)
-		}
-	}
-	if err != nil {
-		return result, err
-	}
-	for _, s := range r.Sources {
-		forgetUpload(s, request.Target+request.EncryptionSet)
-	}
-	return result, nil
+func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
+	var release func()
+	r.Sources, release = reserveUploads(r.Sources, nameOf(r.Version))
+	defer release()
+	return p.ensure(ctx, r, fromDisks{p, r})
 }
 
-// create uploads the sources for the prepared version v, and writes it.
-func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRequest, r Request) (_ v1.Version, err error) {
+// fromDisks is the origin of a version whose disks this process uploads.
+type fromDisks struct {
+	Publisher
+	request Request
+}
+
+func (o fromDisks) create(ctx context.Context, pl plan) (v1.Version, error) {
+	if err := o.discardFailedImport(ctx, pl.existing); err != nil {
+		return pl.version, err
+	}
+	o.checkFirmware(ctx, o.request)
+	o.checkNotBlank(ctx, o.request)
+	v, err := o.uploadAndWrite(ctx, pl.version, pl.upload, o.request)
+	if err == nil {
+		o.forgetUploads(pl)
+	}
+	return v, err
+}
+
+func (o fromDisks) repeat(ctx context.Context, pl plan) (Result, error) {
+	if err := o.checkSameDisks(ctx, *pl.existing, o.request); err != nil {
+		return Result{}, err
+	}
+	result, err := o.cureRepeated(ctx, pl, o.request)
+	if err == nil {
+		o.forgetUploads(pl)
+	}
+	return result, err
+}
+
+func (o fromDisks) forgetUploads(pl plan) {
+	for _, s := range o.request.Sources {
+		forgetUpload(s, pl.upload.Target+pl.upload.EncryptionSet)
+	}
+}
+
+// uploadAndWrite uploads the sources for the prepared version v, and writes it.
+func (p Publisher) uploadAndWrite(ctx context.Context, v v1.Version, request v1.UploadRequest,
+	r Request) (_ v1.Version, err error) {
 	var uploads []string
 	defer func() { p.discardIfRefused(ctx, err, uploads...) }()
 	if v.App != nil {
@@ -152,6 +172,9 @@ func (p Publisher) Snapshot(ctx context.Context, s v1.Snapshot, groupID string, 
 	}
 	s.Location = cmp.Or(s.Location, p.Client.AwayFrom(), connected)
 	id := groupID + "/providers/Microsoft.Compute/snapshots/" + s.Name
+	reserved, release := reserveUploads([]Source{from}, id)
+	defer release()
+	from = reserved[0]
 	request := v1.UploadRequest{Target: id, Location: otherThan(connected, s.Location)}
 	done, err := p.send(ctx, upload{name: "upload", source: from, request: request, fresh: fresh})
 	s.Disk = done.Disk

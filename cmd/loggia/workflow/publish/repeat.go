@@ -8,22 +8,117 @@ import (
 	"reflect"
 	"slices"
 
+	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
 	transfer "loggia/transfer/publish"
 )
 
-// errVersionExists marks the conflict of a publish whose version exists.
-var errVersionExists = errors.New("the disks of a version cannot change; use a new version number")
+// This file decides whether a request repeats an earlier one, for every command that creates a version.
 
-func versionExists(v v1.Version, message string) error {
-	return &gallery.Error{
-		Kind:     gallery.ErrConflict,
-		Op:       "publish",
-		Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-		Message:  message,
-		Err:      errVersionExists,
+// origin is where the disks of a version come from.
+type origin interface {
+	// create writes the new version. If pl.existing is set, it is a failed import, which the new version replaces.
+	create(ctx context.Context, pl plan) (v1.Version, error)
+	// repeat returns pl.existing if it has the requested content and settings.
+	repeat(ctx context.Context, pl plan) (Result, error)
+}
+
+// maxAttempts limits how often ensure starts again. Each time, another job has changed the version.
+const maxAttempts = 50
+
+// ensure succeeds only if the version exists afterwards as r requests it.
+func (p Publisher) ensure(ctx context.Context, r Request, from origin) (Result, error) {
+	for attempt := 1; ; attempt++ {
+		pl, err := p.prepare(ctx, r)
+		if err != nil {
+			return Result{}, err
+		}
+		result, err := p.createOrRepeat(ctx, r, pl, from)
+		if err == nil || attempt == maxAttempts || !p.lostRace(ctx, pl, err) {
+			return result, err
+		}
 	}
+}
+
+func (p Publisher) createOrRepeat(ctx context.Context, r Request, pl plan, from origin) (result Result, err error) {
+	if have := pl.existing; have != nil {
+		if err := checkNotRevoked(*have); err != nil {
+			return result, err
+		}
+		if !FailedImport(*have) {
+			pl.upload.Target = have.ID
+			return from.repeat(ctx, pl)
+		}
+	}
+	if pl.upload.Target, err = p.admit(ctx, r, pl); err == nil {
+		result.Version, err = from.create(ctx, pl)
+	}
+	return result, err
+}
+
+// lostRace reports whether a refusal may be due to a change of the version since pl was made. Which rule refuses a
+// request depends on the step at which the other job overtook it, so the version decides and not the error.
+func (p Publisher) lostRace(ctx context.Context, pl plan, failure error) bool {
+	if !refused(failure) && !errors.Is(failure, gallery.ErrNotFound) && !errors.Is(failure, gallery.ErrForbidden) {
+		return false
+	}
+	v, before := pl.version, pl.existing
+	now, err := ifExists(p.Client.CurrentVersion(ctx, v.Gallery, v.Image, v.Name))
+	switch {
+	case err != nil:
+		return false
+	case now == nil && before != nil: // this job may have discarded it, so it has to be the discard that failed
+		return errors.Is(failure, gallery.ErrNotFound) || errors.Is(failure, gallery.ErrPrecondition)
+	case now == nil || before == nil:
+		return now != nil
+	}
+	return now.ETag != before.ETag || !slices.Equal(now.Imports, before.Imports) // an import ends without a new etag
+}
+
+// FailedImport reports whether v is only what a failed import has left. A new version can take its place.
+func FailedImport(v v1.Version) bool { return len(v.Disks) == 0 && hasFailedImport(v) }
+
+func hasFailedImport(v v1.Version) bool {
+	return slices.ContainsFunc(v.Imports, func(i v1.Import) bool { return i.Reason != "" })
+}
+
+// discardFailedImport frees the name of a failed import, unless another job has retried it. failed may be nil.
+func (p Publisher) discardFailedImport(ctx context.Context, failed *v1.Version) error {
+	if failed == nil {
+		return nil
+	}
+	unchanged := client.Precondition{IfMatch: failed.ETag}
+	err := p.Client.DiscardFailedImport(ctx, failed.Gallery, failed.Image, failed.Name, unchanged)
+	if errors.Is(err, client.ErrOldNode) || errors.Is(err, gallery.ErrNotAllowed) { // the cluster is not upgraded yet
+		err = p.Client.DeleteVersion(ctx, failed.Gallery, failed.Image, failed.Name, unchanged)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot replace the failed import of %s: %w", nameOf(*failed), err)
+	}
+	return nil
+}
+
+func conflict(v v1.Version, message string) error {
+	return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: nameOf(v), Message: message}
+}
+
+// versionExists is the conflict with a version whose disks are not the requested ones.
+func versionExists(v v1.Version, message string) error {
+	return conflict(v, message+": the disks of a version cannot change; use a new version number")
+}
+
+func otherContent(v v1.Version) error {
+	return versionExists(v, "already exists with different content")
+}
+
+// unfinishedImport is the conflict with a version whose import the request cannot join.
+func unfinishedImport(v v1.Version) error {
+	if hasFailedImport(v) {
+		return conflict(v, "already exists, and some of its disks could not be imported; delete it with loggia version delete")
+	}
+	return conflict(v, "already exists, and is being imported from another source or with other options; "+
+		"wait for that to end (see loggia status), or delete the version")
 }
 
 // checkNotRevoked fails for a revoked version, so that a repeated publish does not report it as available.
@@ -40,44 +135,69 @@ func checkNotRevoked(v v1.Version) error {
 	}
 }
 
-// alreadyPublished returns the existing version if it is what this publish would have created, so that repeating an
-// interrupted publish succeeds. It reads the local disks and uploads nothing.
-func (p Publisher) alreadyPublished(ctx context.Context, want v1.Version, sources []Source) (v1.Version, error) {
-	have, err := p.Client.Version(ctx, want.Gallery, want.Image, want.Name, "")
-	if err := cmp.Or(err, checkNotRevoked(have)); err != nil {
-		return have, err
+// SameContent reports whether have consists of the disks of want, by their LUNs and roots, and has its scripts.
+func SameContent(have, want v1.Version) bool {
+	sameDisk := func(a, b v1.Disk) bool { return a.LUN == b.LUN && a.Root == b.Root && a.Root != "" }
+	return slices.EqualFunc(have.Disks, want.Disks, sameDisk) && reflect.DeepEqual(have.App, want.App)
+}
+
+// checkSameDisks fails unless have is what a publish of r would have created. It reads the local disks whose root is
+// not known, and uploads nothing.
+func (p Publisher) checkSameDisks(ctx context.Context, have v1.Version, r Request) error {
+	if len(have.Imports) > 0 {
+		return unfinishedImport(have)
 	}
-	if want.EncryptionSet != "" && want.EncryptionSet != have.EncryptionSet {
-		return have, versionExists(want, "already exists without this --encryption-set")
+	sameShape := func(d v1.Disk, s Source) bool { return d.LUN == s.LUN && (s.Remote != nil || d.Size == s.Disk.Size()) }
+	if !slices.EqualFunc(have.Disks, r.Sources, sameShape) {
+		return otherContent(have)
 	}
 
-	otherContent := versionExists(want, "already exists with different content")
-	sameShape := func(d v1.Disk, s Source) bool { return d.LUN == s.LUN && d.Size == s.Disk.Size() }
-	if !slices.EqualFunc(have.Disks, sources, sameShape) || !reflect.DeepEqual(have.App, want.App) {
-		return have, otherContent
-	}
-	for i, s := range sources {
+	want := r.Version
+	for _, s := range r.Sources {
+		if s.Root == "" && s.Remote != nil { // too costly to read
+			return versionExists(have, "already exists")
+		}
 		if s.Root == "" {
 			local, err := transfer.Root(ctx, s.Disk, p.transferOptions())
 			if err != nil {
-				return have, fmt.Errorf("%s: %w", s.Path, err)
+				return fmt.Errorf("%s: %w", s.Path, err)
 			}
 			s.Root = local.Root.String()
 		}
-		if s.Root != have.Disks[i].Root {
-			return have, otherContent
-		}
+		want.Disks = append(want.Disks, v1.Disk{LUN: s.LUN, Root: s.Root})
 	}
+	if err := checkRepeats(have, want); err != nil {
+		return err
+	}
+	if r.SHA256 && slices.ContainsFunc(have.Disks, func(d v1.Disk) bool { return d.SHA256 == "" }) {
+		return versionExists(have, "already exists without --sha256")
+	}
+	return nil
+}
 
-	if flag := unmetFlag(want, have); flag != "" {
-		return have, &gallery.Error{
-			Kind:     gallery.ErrConflict,
-			Op:       "publish",
-			Resource: want.Gallery + "/" + want.Image + "/" + want.Name,
-			Message:  "already exists with the same content, but " + flag + " differs; see loggia version update",
-		}
+// checkRepeats fails unless have has the content and the settings of want.
+func checkRepeats(have, want v1.Version) error {
+	if !SameContent(have, want) {
+		return otherContent(have)
 	}
-	return have, nil
+	return checkSettings(have, want, "already exists with the same content")
+}
+
+// checkSettings fails unless have has each setting that want names. The error starts with situation.
+func checkSettings(have, want v1.Version, situation string) error {
+	if want.EncryptionSet != "" && want.EncryptionSet != have.EncryptionSet {
+		return versionExists(have, "already exists without this --encryption-set")
+	}
+	if flag := unmetFlag(want, have); flag != "" {
+		return conflict(have, situation+", but "+flag+" differs; see loggia version update")
+	}
+	return nil
+}
+
+// cureRepeated is Cure for a request that repeats pl.existing.
+func (p Publisher) cureRepeated(ctx context.Context, pl plan, r Request) (Result, error) {
+	r.Version = pl.version // with the default regions
+	return p.Cure(ctx, *pl.existing, r)
 }
 
 // unmetFlag names a flag of the publish that the existing version does not satisfy, or returns "".
@@ -100,10 +220,12 @@ func unmetFlag(want, have v1.Version) string {
 			return "--tag"
 		}
 	}
+	included := func(t v1.TargetRegion) bool { return t.ExcludeFromLatest != nil && !*t.ExcludeFromLatest }
 	switch {
 	case want.Location != "" && string(gallery.NormalizeRegion(want.Location)) != have.Location:
 		return "--location"
-	case want.ExcludeFromLatest && !have.ExcludeFromLatest:
+	case want.ExcludeFromLatest && (!have.ExcludeFromLatest ||
+		slices.ContainsFunc(have.TargetRegions, included) && !slices.ContainsFunc(want.TargetRegions, included)):
 		return "--exclude-from-latest"
 	case want.Priority != "" && want.Priority != cmp.Or(have.Priority, "normal"):
 		return "--priority"

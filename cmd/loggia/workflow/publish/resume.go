@@ -6,16 +6,21 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/google/uuid"
 
 	"loggia/internal/atomicfile"
+	"loggia/internal/filelock"
 	"loggia/internal/userdir"
 )
 
 // uploadFile returns the path that stores the upload id of an interrupted publish of this file. It returns "" for a
 // pipe or block device: changes to those cannot be detected, so a resumed publish could mix old and new data.
 func uploadFile(s Source, target string) (string, error) {
+	if s.noResume {
+		return "", nil
+	}
 	if s.Remote != nil {
 		return uploadFileFor(fmt.Sprintf("%s\n%s\n%d", s.Remote.Identity, target, s.LUN))
 	}
@@ -67,4 +72,47 @@ func forgetUpload(s Source, target string) {
 	if file, err := uploadFile(s, target); err == nil && file != "" {
 		_ = os.Remove(file)
 	}
+}
+
+// reserveUploads keeps jobs that send the same file to the same target at the same time from resuming, and so ending,
+// each other's uploads. The first job holds a lock until it calls release. The others get sources that do not resume.
+func reserveUploads(sources []Source, target string) (_ []Source, release func()) {
+	sources = slices.Clone(sources)
+	var locks []*os.File
+	for i, s := range sources {
+		lock, taken := lockUpload(s, target)
+		sources[i].noResume = taken
+		if lock != nil {
+			locks = append(locks, lock)
+		}
+	}
+	return sources, func() {
+		for _, lock := range locks {
+			_ = os.Remove(lock.Name()) // an empty file that stays does no harm
+			lock.Close()
+		}
+	}
+}
+
+// lockUpload reports whether another job has the lock. Where locks do not work, it returns neither a lock nor taken.
+func lockUpload(s Source, target string) (lock *os.File, taken bool) {
+	file, err := uploadFile(s, target)
+	if err != nil || file == "" {
+		return nil, false
+	}
+	dir := filepath.Dir(file) + "-running"
+	if os.MkdirAll(dir, 0o700) != nil {
+		return nil, false
+	}
+	path := filepath.Join(dir, filepath.Base(file))
+	if lock, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+		return nil, false
+	}
+	locked, err := filelock.TryLock(lock)
+	opened, _ := lock.Stat()
+	if current, _ := os.Stat(path); locked && os.SameFile(opened, current) { // its last holder may have removed it
+		return lock, false
+	}
+	lock.Close()
+	return nil, err == nil
 }

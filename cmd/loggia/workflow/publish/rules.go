@@ -11,6 +11,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/checksum"
 	"loggia/transfer/image"
 )
 
@@ -18,27 +19,12 @@ import (
 
 // checkTargets refuses target regions that the cluster would refuse after the upload.
 func checkTargets(v v1.Version, regions []v1.Region) error {
-	var known []string
-	for _, r := range regions {
-		known = append(known, r.Name)
-	}
-
 	home := false
 	for i, t := range v.TargetRegions {
-		field := fmt.Sprintf("targetRegions[%d].name", i)
-		name, err := gallery.ParseRegionName(t.Name)
-		if err != nil {
+		if err := checkRegion(fmt.Sprintf("targetRegions[%d].name", i), t.Name, regions); err != nil {
 			return err
 		}
-		if len(known) > 0 && !slices.Contains(known, string(name)) {
-			return &gallery.Error{
-				Kind:    gallery.ErrInvalid,
-				Op:      "publish",
-				Field:   field,
-				Message: fmt.Sprintf("%q is not a region of this cluster (%s)", t.Name, strings.Join(known, ", ")),
-			}
-		}
-		home = home || name == gallery.NormalizeRegion(v.Location)
+		home = home || gallery.NormalizeRegion(t.Name) == gallery.NormalizeRegion(v.Location)
 	}
 
 	if !home {
@@ -50,6 +36,24 @@ func checkTargets(v v1.Version, regions []v1.Region) error {
 		}
 	}
 	return nil
+}
+
+// checkRegion refuses a name that is not among the cluster's regions, if those are known.
+func checkRegion(field, text string, regions []v1.Region) error {
+	var known []string
+	for _, r := range regions {
+		known = append(known, r.Name)
+	}
+	name, err := gallery.ParseRegionName(text)
+	if err != nil || len(known) == 0 || slices.Contains(known, string(name)) {
+		return err
+	}
+	return &gallery.Error{
+		Kind:    gallery.ErrInvalid,
+		Op:      "publish",
+		Field:   field,
+		Message: fmt.Sprintf("%q is not a region of this cluster (%s)", text, strings.Join(known, ", ")),
+	}
 }
 
 // placeholderID stands for the ids that the cluster assigns.
@@ -77,6 +81,14 @@ func checkVersion(v v1.Version, sources []Source) (err error) {
 		})
 	}
 
+	for i, from := range v.Imports {
+		options := gallery.ImportOptions{Checksum: checksum.WithAlgorithm(from.Checksum), Member: from.Member, AsIs: from.AsIs}
+		source := gallery.Import{ID: gallery.ImportID(placeholderID(i)), URI: from.URI, Account: from.Account, Options: options}
+		row.Imports = append(row.Imports, gallery.DiskImport{LUN: from.LUN, Import: source})
+		if strings.Contains(from.Account, "/") {
+			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "import", Field: "--account", Message: "must be a name"}
+		}
+	}
 	for i, s := range sources {
 		row.Disks = append(row.Disks, gallery.VersionDisk{LUN: s.LUN, Disk: gallery.DiskID(placeholderID(i))})
 	}
@@ -93,6 +105,32 @@ func checkVersion(v v1.Version, sources []Source) (err error) {
 	return row.Validate()
 }
 
+// checkBases refuses a base that does not name a version by its number.
+func checkBases(bases []string) error {
+	for _, base := range bases {
+		if _, err := gallery.ParseVersionRef("", base); err != nil {
+			return fmt.Errorf("--base %s: %w", base, err)
+		}
+	}
+	return nil
+}
+
+// checkAppSizes refuses a package or a configuration file that is too large.
+func checkAppSizes(v v1.Version, sources []Source) error {
+	limits := map[int]int64{gallery.LUNPackage: gallery.MaxAppPackage, gallery.LUNConfig: gallery.MaxAppConfig}
+	for _, s := range sources {
+		if v.App != nil && s.Remote == nil && s.Disk.Size() > limits[s.LUN] {
+			return &gallery.Error{
+				Kind:     gallery.ErrInvalid,
+				Op:       "publish",
+				Resource: s.Path,
+				Message:  fmt.Sprintf("has %d bytes, and must be at most %d bytes", s.Disk.Size(), limits[s.LUN]),
+			}
+		}
+	}
+	return nil
+}
+
 // checkDefinition is checkVersion for a definition.
 func checkDefinition(d v1.Image) (err error) {
 	row := gallery.Image{
@@ -107,6 +145,17 @@ func checkDefinition(d v1.Image) (err error) {
 		return err
 	}
 	return row.Validate()
+}
+
+// InvalidInput reports whether a request or an image file breaks a rule, so that repeating the command cannot help.
+func InvalidInput(err error) bool {
+	return slices.ContainsFunc(invalidInput, func(kind error) bool { return errors.Is(err, kind) })
+}
+
+var invalidInput = []error{
+	gallery.ErrInvalid, image.ErrChecksum, diskformat.ErrEmpty, diskformat.ErrNotRegular, diskformat.ErrUnaligned,
+	diskformat.ErrFormat, diskformat.ErrTruncated, diskformat.ErrInconsistent, diskformat.ErrExternal, diskformat.ErrEncrypted,
+	diskformat.ErrUnsupported, diskformat.ErrTooLarge, diskformat.ErrChanged,
 }
 
 // refused reports whether the cluster rejected a write by one of its rules, so that resuming would not help.

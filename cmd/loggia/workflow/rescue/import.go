@@ -356,6 +356,9 @@ func (im *importer) ensureGallery(ctx context.Context, ref gallery.GalleryRef) (
 	}
 	defer cl.Close()
 	_, err = cl.PutGallery(ctx, apiGallery(entry, location), onlyNew)
+	if errors.Is(err, gallery.ErrPrecondition) { // another job has created it
+		return Exists, nil
+	}
 	return Created, err
 }
 

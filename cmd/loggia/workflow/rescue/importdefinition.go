@@ -114,7 +114,13 @@ func (d *definitionImport) ensureDefinition(ctx context.Context, versions []*Ver
 	if d.DryRun {
 		return Created, nil
 	}
-	if d.stored, err = d.cl.PutImage(ctx, d.stored, onlyNew); err != nil || len(d.entry.Actions) == 0 {
+	if d.stored, err = d.cl.PutImage(ctx, d.stored, onlyNew); errors.Is(err, gallery.ErrPrecondition) { // another job has created it
+		if d.stored, err = d.cl.Image(ctx, galleryName, image); err != nil {
+			return Failed, err
+		}
+		return Exists, checkSameKind(d.stored, d.entry)
+	}
+	if err != nil || len(d.entry.Actions) == 0 {
 		return Created, err
 	}
 	return Created, d.patch(ctx, d.stored.ID, customActions{d.entry.Actions})
@@ -205,12 +211,21 @@ func (d *definitionImport) importChannel(ctx context.Context, c catalog.Channel,
 	// import would not correct it, because it leaves existing channels alone.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), uninterruptedTimeout)
 	defer cancel()
-	if _, err := d.cl.SetChannel(ctx, galleryName, image, c.Name, v1.ChannelRequest{RequiredKey: &c.RequiredKey}, onlyNew); err != nil {
+	have, err = d.cl.SetChannel(ctx, galleryName, image, c.Name, v1.ChannelRequest{RequiredKey: &c.RequiredKey}, onlyNew)
+	if errors.Is(err, gallery.ErrPrecondition) {
+		step.Outcome, step.Detail = Exists, "another job has just created it"
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	for _, move := range moves {
-		if _, err := d.cl.SetChannel(ctx, galleryName, image, c.Name, move, client.Precondition{}); err != nil {
-			return errors.Join(err, d.cl.DeleteChannel(ctx, galleryName, image, c.Name, client.Precondition{}))
+		unchanged := client.Precondition{IfMatch: have.ETag} // a channel that another job has moved is that job's
+		if have, err = d.cl.SetChannel(ctx, galleryName, image, c.Name, move, unchanged); errors.Is(err, gallery.ErrPrecondition) {
+			return fmt.Errorf("another job has changed it, so it stays as it is: %w", err)
+		}
+		if err != nil {
+			return errors.Join(err, d.cl.DeleteChannel(ctx, galleryName, image, c.Name, unchanged))
 		}
 	}
 	return nil

@@ -50,10 +50,10 @@ func (d *definitionImport) ensureVersion(ctx context.Context, v *Version, step *
 	want := apiVersion(v, entry)
 	stored, err = d.cl.Version(ctx, want.Gallery, want.Image, want.Name, "")
 	switch {
-	case err == nil:
+	case err == nil && !publish.FailedImport(stored):
 		step.Outcome = Exists
 		err = checkSameContent(stored, entry, want)
-	case errors.Is(err, gallery.ErrNotFound):
+	case err == nil, errors.Is(err, gallery.ErrNotFound):
 		step.Outcome = Created
 		stored, err = d.create(ctx, entry, want)
 		step.Detail = describeVersion(entry, stored)
@@ -94,9 +94,12 @@ func (d *definitionImport) cure(ctx context.Context, entry *catalog.Version, wan
 }
 
 func checkSameContent(have v1.Version, entry *catalog.Version, want v1.Version) error {
-	sameScripts := have.App == nil && want.App == nil || have.App != nil && want.App != nil && *have.App == *want.App
+	want.Disks = nil
+	for _, disk := range entry.Disks {
+		want.Disks = append(want.Disks, v1.Disk{LUN: disk.LUN, Root: disk.Root.String()})
+	}
 	switch {
-	case !sameRoots(have, entry.Disks) || !sameScripts:
+	case !publish.SameContent(have, want):
 		return &gallery.Error{Kind: gallery.ErrConflict, Message: "it exists with other content; get it with loggia rescue pull"}
 	case entry.Encrypted() && have.EncryptionSet == "":
 		return &gallery.Error{Kind: gallery.ErrConflict, Message: "it exists unencrypted; delete it, and repeat the command"}

@@ -1,0 +1,150 @@
+package publish
+
+import (
+	"context"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+)
+
+// copyAPIVersion is an ARM api-version that accepts shared and community versions as sources.
+const copyAPIVersion = "2024-03-03"
+
+// copyInterval is how often a repeated copy checks whether the first one has ended.
+const copyInterval = 500 * time.Millisecond
+
+// Copy creates a version with the disks of source. It can be repeated as Publish can. A missing definition is created
+// with the settings of like, the source's definition. If like is empty, because the caller may not read it, the
+// definition must exist.
+func (p Publisher) Copy(ctx context.Context, r Request, source v1.Version, like v1.Image) (_ Result, err error) {
+	if err := checkCopySource(source); err != nil {
+		return Result{}, err
+	}
+	if like.OSType == "" {
+		if like, err = p.Client.Image(ctx, r.Version.Gallery, r.Version.Image); err != nil {
+			return Result{}, err
+		}
+	}
+	r.Definition = v1.Image{
+		OSType:           like.OSType,
+		OSState:          like.OSState,
+		HyperVGeneration: like.HyperVGeneration,
+		Architecture:     like.Architecture,
+		Features:         featuresOf(like, path.Base(source.ID)),
+	}
+	return p.ensure(ctx, r, fromVersion{p, r, source})
+}
+
+func checkCopySource(source v1.Version) error {
+	refuse := func(kind gallery.Kind, message string) error {
+		return &gallery.Error{Kind: kind, Op: "copy", Resource: nameOf(source), Message: message}
+	}
+	switch {
+	case source.Revocation != nil:
+		return refuse(gallery.ErrRevoked, "the source was revoked: "+source.Revocation.Reason)
+	case len(source.Imports) > 0:
+		return refuse(gallery.ErrConflict, "the source lacks disks: its import is still running or has failed")
+	}
+	return nil
+}
+
+// fromVersion is the origin of a copy.
+type fromVersion struct {
+	Publisher
+	request Request
+	source  v1.Version
+}
+
+func (o fromVersion) repeat(ctx context.Context, pl plan) (Result, error) {
+	have, err := o.awaitCopy(ctx, *pl.existing)
+	if err != nil {
+		return Result{}, err
+	}
+	if len(have.Imports) > 0 {
+		return Result{}, unfinishedImport(have)
+	}
+	want := o.request.Version
+	want.Disks = o.source.Disks
+	if err := checkRepeats(have, want); err != nil {
+		return Result{}, err
+	}
+	pl.existing = &have
+	return o.cureRepeated(ctx, pl, o.request)
+}
+
+// awaitCopy waits while an earlier copy may still be importing v, because the content is unknown until then. A copy
+// imports its disks only if it encrypts them, or takes them from another tenant.
+func (o fromVersion) awaitCopy(ctx context.Context, v v1.Version) (_ v1.Version, err error) {
+	running := func() bool { return len(v.Imports) > 0 && !hasFailedImport(v) }
+	subscription, _, _ := strings.Cut(v.ID, "/resourceGroups/")
+	if !running() || !v.Encrypted && strings.HasPrefix(o.source.ID, subscription) {
+		return v, nil
+	}
+	if o.Waiting != nil {
+		defer o.Waiting("waiting for the running import of " + nameOf(v) + ", to compare it with the source")()
+	}
+	for err == nil && running() {
+		if err = backoff.Sleep(ctx, copyInterval); err == nil {
+			v, err = o.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
+		}
+	}
+	if err != nil {
+		return v, err
+	}
+	return v, checkNotRevoked(v)
+}
+
+func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
+	cl, v := o.Client, pl.version
+	if err := o.discardFailedImport(ctx, pl.existing); err != nil {
+		return v, err
+	}
+
+	type object = map[string]any
+	type target struct {
+		v1.TargetRegion
+		Encryption object `json:"encryption,omitempty"`
+	}
+	regions := make([]target, len(v.TargetRegions))
+	for i, t := range v.TargetRegions {
+		regions[i].TargetRegion = t
+		if v.EncryptionSet != "" { // data disks use the set of the OS disk
+			regions[i].Encryption = object{"osDiskImage": object{"diskEncryptionSetId": v.EncryptionSet}}
+		}
+	}
+
+	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
+		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
+		"storageProfile":    object{"source": object{"id": o.source.ID}},
+	}}
+
+	if _, err := cl.ARM(ctx, client.ARMRequest{
+		Method:     http.MethodPut,
+		Path:       pl.upload.Target,
+		APIVersion: copyAPIVersion,
+		Body:       body,
+		If:         client.Precondition{OnlyNew: true},
+	}, nil); err != nil {
+		return v, err
+	}
+	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
+}
+
+// featuresOf returns the features of an image that apply to one of its versions. Hosts need them to boot a copy of that
+// version, whatever number the copy gets.
+func featuresOf(image v1.Image, version string) (features []v1.Feature) {
+	number, notNumber := gallery.ParseVersion(version) // it may be latest
+	for _, f := range image.Features {
+		first, always := gallery.ParseVersion(f.StartsAtVersion)
+		if always != nil || notNumber != nil || number.Compare(first) >= 0 {
+			features = append(features, v1.Feature{Name: f.Name, Value: f.Value})
+		}
+	}
+	return features
+}

@@ -1,0 +1,68 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"loggia/internal/httpclient"
+)
+
+// downloadIdleTimeout ends a download whose server has sent nothing for this long.
+const downloadIdleTimeout = time.Minute
+
+var errDownloadStalled = fmt.Errorf("the server has sent nothing for %v", downloadIdleTimeout)
+
+// download opens the URL of an import from this machine. Errors omit the URL, which may be secret.
+func download(ctx context.Context, url string) (io.ReadCloser, error) {
+	req, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		return nil, errors.Unwrap(err)
+	}
+
+	web := http.Client{
+		Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
+		CheckRedirect: func(next *http.Request, via []*http.Request) error {
+			next.Header.Del("Referer")
+			if len(via) > 10 || req.URL.Scheme == "https" && next.URL.Scheme != "https" {
+				return http.ErrUseLastResponse
+			}
+			return nil
+		},
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	body := &downloadBody{cancel: cancel, idle: time.AfterFunc(downloadIdleTimeout, func() { cancel(errDownloadStalled) })}
+	resp, err := web.Do(req.WithContext(ctx))
+	body.idle.Stop()
+	if err != nil {
+		cancel(nil)
+		return nil, errors.Unwrap(err)
+	}
+	body.source = resp.Body
+	if resp.StatusCode != http.StatusOK {
+		body.Close()
+		return nil, fmt.Errorf("the server responds with status %d", resp.StatusCode)
+	}
+	return body, nil
+}
+
+type downloadBody struct {
+	source io.ReadCloser
+	idle   *time.Timer // runs during a read
+	cancel context.CancelCauseFunc
+}
+
+func (b *downloadBody) Read(p []byte) (int, error) {
+	b.idle.Reset(downloadIdleTimeout)
+	defer b.idle.Stop()
+	return b.source.Read(p)
+}
+
+func (b *downloadBody) Close() error {
+	defer b.cancel(nil)
+	return b.source.Close()
+}

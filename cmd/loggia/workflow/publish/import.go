@@ -1,0 +1,149 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"loggia/agent/localimage"
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/checksum"
+	"loggia/transfer/image"
+)
+
+// Import creates a version whose disks a node downloads. It does not wait for the download. It can be repeated as
+// Publish can, and joins a running import of the same source.
+func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (Result, error) {
+	r.Version.Imports = []v1.Import{from}
+	return p.ensure(ctx, r, fromURL{p, r, from})
+}
+
+// CheckNotReplaced fails if another job has created v anew. Call it after the wait for an import: the import may have
+// failed and been replaced before the wait saw it.
+func (p Publisher) CheckNotReplaced(ctx context.Context, v v1.Version) error {
+	if len(v.Imports) == 0 {
+		return nil
+	}
+	now, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
+	if err == nil && !now.Published.Equal(v.Published) {
+		return conflict(v, "another job has replaced this import; repeat the command to compare the result with this source")
+	}
+	return err
+}
+
+// fromURL is the origin of an import.
+type fromURL struct {
+	Publisher
+	request Request
+	source  v1.Import
+}
+
+func (o fromURL) create(ctx context.Context, pl plan) (v1.Version, error) {
+	err := o.discardFailedImport(ctx, pl.existing)
+	if err == nil {
+		return o.Client.PutVersion(ctx, pl.version, client.Precondition{OnlyNew: true})
+	}
+	if errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrLocked) || errors.Is(err, gallery.ErrBlockedBeforeEOL) {
+		// The version has to stay, but an update still retries the same URL.
+		if v, failure := o.retry(ctx, *pl.existing); failure == nil {
+			return v, nil
+		}
+	}
+	return pl.version, err
+}
+
+// retry sends the source again for a version that has the requested settings. The cluster accepts only the version's
+// own source, and restarts the import if it has failed.
+func (o fromURL) retry(ctx context.Context, have v1.Version) (v1.Version, error) {
+	if err := checkSettings(have, o.request.Version, "is already being imported"); err != nil {
+		return have, err
+	}
+	have.Imports = []v1.Import{o.source}
+	v, err := o.Client.PutVersion(ctx, have, client.Precondition{IfMatch: have.ETag})
+	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrConflict) {
+		return v, unfinishedImport(have)
+	}
+	return v, err
+}
+
+func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
+	have, r := *pl.existing, o.request
+	if hasFailedImport(have) {
+		return Result{}, unfinishedImport(have)
+	}
+	if len(have.Imports) > 0 {
+		v, err := o.retry(ctx, have)
+		return Result{Version: v, Existed: true}, err
+	}
+
+	sameFile, err := o.compareChecksums(have)
+	if err != nil {
+		return Result{}, err
+	}
+	if err := checkSettings(have, r.Version, "already exists"); err != nil {
+		return Result{}, err
+	}
+	lacking, err := DisksToCure(ctx, o.Client, have)
+	if err != nil {
+		return Result{}, err
+	}
+	if sameFile && len(lacking) == 0 {
+		return o.cureRepeated(ctx, pl, r)
+	}
+
+	disks, err := o.downloadDisks(ctx, have)
+	switch {
+	case ctx.Err() != nil && err != nil:
+		return Result{}, ctx.Err()
+	case err != nil && sameFile:
+		return Result{}, cannotCure(have, fmt.Sprintf("this machine cannot read the source (%v)", err))
+	case err != nil:
+		return Result{}, conflict(have, fmt.Sprintf("already exists, and this machine cannot read the source to compare them (%v); "+
+			"use a new version number. An import that had a --checksum can be repeated without a download", err))
+	}
+	for n, disk := range disks {
+		defer disk.Close()
+		r.Sources = append(r.Sources, Source{LUN: gallery.LUNOS + n, Path: "the source", Disk: disk, noResume: true})
+	}
+	if err := o.checkSameDisks(ctx, have, r); err != nil {
+		return Result{}, err
+	}
+	return o.cureRepeated(ctx, pl, r)
+}
+
+// compareChecksums reports whether have is known to come from the same file, and fails if it comes from another. The
+// URL proves neither: its file can change, and a signed URL differs each time.
+func (o fromURL) compareChecksums(have v1.Version) (same bool, _ error) {
+	was, sum := have.ImportedFile, checksum.WithAlgorithm(o.source.Checksum)
+	if sum == "" || len(sum) != len(was.Checksum) { // a missing checksum, or another algorithm
+		return false, nil
+	}
+	if !strings.EqualFold(sum, was.Checksum) {
+		return false, versionExists(have, "already exists, and was imported from a file with the checksum "+was.Checksum)
+	}
+	return was.Member == o.source.Member && was.AsIs == o.source.AsIs, nil
+}
+
+// downloadDisks reads the source on this machine, as a publish would read the file.
+func (o fromURL) downloadDisks(ctx context.Context, have v1.Version) ([]localimage.Disk, error) {
+	if o.source.Account != "" {
+		return nil, errors.New("only nodes have the credentials of --account")
+	}
+	if o.Waiting != nil {
+		defer o.Waiting(nameOf(have) + " already exists; downloading the source to compare them")()
+	}
+	body, err := download(ctx, o.source.URI)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	return localimage.OpenStream(ctx, body, image.Options{
+		Checksum: checksum.WithAlgorithm(o.source.Checksum),
+		Member:   o.source.Member,
+		AsIs:     o.source.AsIs,
+		Budget:   o.Budget,
+	})
+}
