@@ -1,6 +1,7 @@
 package machine_test
 
 import (
+	"strings"
 	"testing"
 
 	"loggia/fsm/command"
@@ -37,5 +38,41 @@ func TestImportWithOptionsAndSeveralDisks(t *testing.T) {
 	row := r.m.View().Version(v.Ref)
 	if len(row.Imports) != 0 || len(row.Disks) != 2 || row.Disks[0].Disk != os || row.Disks[1].Disk != data || row.Disks[1].LUN != 0 {
 		t.Errorf("got %+v", row)
+	}
+}
+
+func TestDiscardFailedImport(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
+	v := version(1, "", "a", "a")
+	sum := "sha256:" + strings.Repeat("0", 64)
+	put := func(n int) command.Command {
+		source := gallery.Import{ID: importID(n), URI: "https://images.example/disk", Options: gallery.ImportOptions{Checksum: sum}}
+		v.Disks, v.Imports = nil, []gallery.DiskImport{{LUN: gallery.LUNOS, Import: source}}
+		return &command.VersionPut{Version: v}
+	}
+	discard := &command.VersionDelete{Ref: v.Ref, FailedImport: true}
+	lock := gallery.Lock{Scope: r.m.View().Image(debian).Scope(), Name: "l", Level: gallery.LockReadOnly}
+
+	r.do(put(1))
+	r.refuse(gallery.ErrConflict, discard) // it is running
+	r.do(&command.VersionImportFailed{Ref: v.Ref, Import: importID(1), Reason: gallery.ReasonSourceInvalid})
+	r.do(&command.LockPut{Lock: lock})
+	r.refuse(gallery.ErrLocked, discard)
+	lock.Level = gallery.LockCanNotDelete
+	r.do(&command.LockPut{Lock: lock})
+	r.do(discard)
+	if row := r.m.View().Version(v.Ref); row != nil {
+		t.Fatalf("after the discard: %+v", row)
+	}
+
+	r.do(put(2))
+	r.uploadOf(1, 1, gallery.ContentDisk, gallery.DomainOf(tenant))
+	r.do(&command.VersionImported{Ref: v.Ref, Import: importID(2), Upload: upload(1)})
+	r.refuse(gallery.ErrConflict, discard) // it has a disk
+	v.Imports = nil
+	r.do(&command.VersionPut{Version: v})
+	if got := r.m.View().Version(v.Ref).ImportedFile; got.Checksum != sum {
+		t.Errorf("after an update, the version is imported from %+v", got)
 	}
 }

@@ -48,7 +48,8 @@ func TestImport(t *testing.T) {
 	s.ok(t, "import", "https://vault.example/images/disk.qcow2", "g/i/2.0.0", "--account", "vault", "--location", "b", "--regions", "b")
 	pulled("g/i/2.0.0")
 
-	s.fails(t, 5, []string{"already exists"}, "import", web.URL+"/disk.qcow2", "g/i/1.0.0")
+	s.ok(t, "import", web.URL+"/disk.qcow2", "g/i/1.0.0")
+	s.fails(t, 5, []string{"already exists", "--account"}, "import", "https://vault.example/images/disk.qcow2", "g/i/2.0.0", "--account", "vault")
 	s.fails(t, 2, []string{"SourceForbidden"}, "import", "https://vault.example/images/disk.qcow2", "g/i/3.0.0")
 	s.fails(t, 2, []string{"--account"}, "import", "s3://images/disk.qcow2", "g/i/4.0.0")
 	later := web.URL + "/later.raw"

@@ -78,7 +78,10 @@ func TestRefusedPublishLeavesNoGallery(t *testing.T) {
 	c.ok(t, "publish", disk, "old/os/1.0.0")
 	for _, line := range []string{
 		"publish " + disk + " NAME/1.0.0 --regions west=1=Standard_ZRS",
+		"publish " + disk + " NAME/1.0.0 --base old/os/1.0",
 		"import ftp://127.0.0.1/disk NAME/1.0.0",
+		"import http://127.0.0.1/disk NAME/1.0.0 --regions west=1=Standard_ZRS",
+		"mirror create NAME --url http://127.0.0.1/disk --location mars",
 		"version copy old/os/1.0.0 NAME/1.0.0 --regions west=1=Standard_ZRS",
 		"mirror create NAME --url ftp://127.0.0.1/disk",
 	} {

@@ -31,8 +31,7 @@ var leftOutOfBoth = map[string]string{
 		"ImageVersion.Publishing.TargetRegions.Priority ImageVersion.Publishing.TargetRegions.Additional " +
 		"ImageVersion.Safety.AllowDeletionOfReplicatedLocations ImageVersion.ExcludedByDrain",
 	"they grant access or delete versions": "Gallery.Sharing Image.Retention",
-	"they say where the disks came from":   "ImageVersion.Sources ImageVersion.Imports ImageVersion.BIOSOnly " +
-		"ImageVersion.ImportedFile.Checksum ImageVersion.ImportedFile.Member ImageVersion.ImportedFile.AsIs",
+	"they say where the disks came from":   "ImageVersion.Sources ImageVersion.Imports ImageVersion.BIOSOnly ImageVersion.ImportedFile",
 	// TestRescue checks the custom actions in these bodies.
 	"only ARM has them, and Loggia does not act on them": "Gallery.Wire Gallery.SoftDelete.GraceDays Image.Wire ImageVersion.Wire " +
 		"ImageVersion.App.EnableHealthCheck",

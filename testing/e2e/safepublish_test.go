@@ -129,7 +129,8 @@ func TestSafePublishing(t *testing.T) {
 		for range 2 { // the second run retries the failed import
 			ci.fails(t, 2, []string{"could not be imported"}, "import", web.URL+"/missing.raw", "g/i/3.1.0")
 		}
-		ci.fails(t, 4, nil, "import", web.URL+"/one.raw", "g/i/3.1.0")
+		ci.ok(t, "import", web.URL+"/one.raw", "g/i/3.1.0")
+		send(t, ci, 409, "DELETE", "/v1/galleries/g/images/i/versions/3.1.0/failed-import", "")
 	})
 	t.Run("custom roles", func(t *testing.T) {
 		s.ok(t, "acl", "role", "create", "Cleaner", "--actions", "Microsoft.Compute/galleries/*", "--not-actions", "*/write")

@@ -17,7 +17,6 @@ import (
 	"loggia/cmd/loggia/workflow/dev"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
-	"loggia/internal/backoff"
 	"loggia/transfer/image"
 	transfer "loggia/transfer/publish"
 )
@@ -52,7 +51,7 @@ func TestPublisher(t *testing.T) {
 			Sources: []publish.Source{{LUN: gallery.LUNOS, Path: path, Disk: disks[0]}}}
 	}
 	options := dev.Options{Regions: "west", Zones: 1, Log: io.Discard, LogLevel: "error", GCPeriod: time.Hour,
-		Accounts: []string{"golden=" + web.URL}, ImportNetworks: []string{"127.0.0.0/8"}}
+		ImportOrigins: []string{web.URL}, Accounts: []string{"golden=" + web.URL}, ImportNetworks: []string{"127.0.0.0/8"}}
 	must(dev.Run(ctx, options, func(cluster dev.Cluster) error {
 		defer stop()
 		cl, err := cluster.Client()
@@ -87,19 +86,12 @@ func TestPublisher(t *testing.T) {
 			t.Errorf("other content: %v after %d bytes", err, sent)
 		}
 
-		copied, err := p.Copy(ctx, publish.Request{Version: v1.Version{Gallery: "g", Image: "i", Name: "2.0.0"}}, v.ID, v1.Image{})
-		if err != nil || copied.Disks[0].Root != v.Disks[0].Root {
-			t.Errorf("copy: %+v, %v", copied, err)
-		}
-		imported, err := p.Import(ctx, publish.Request{Version: v1.Version{Gallery: "g", Image: "i", Name: "3.0.0"}},
-			v1.Import{LUN: gallery.LUNOS, URI: web.URL + "/1.0.0", Account: "golden", AsIs: true})
-		for must(err); len(imported.Disks) == 0 && imported.State != "Failed"; must(err) {
-			must(backoff.Sleep(ctx, 20*time.Millisecond))
-			imported, err = cl.Version(ctx, "g", "i", "3.0.0", "")
-		}
-		if len(imported.Disks) == 0 || imported.Disks[0].Root != v.Disks[0].Root {
-			t.Errorf("import through the account: %+v", imported)
-		}
+		j := jobs{Publisher: p, ctx: ctx, web: web.URL, local: request, first: v.Version}
+		t.Run("import", j.testImport)
+		t.Run("copy", j.testCopy)
+		t.Run("failed import", j.testFailedImport)
+		t.Run("overtaken", j.testOvertaken)
+		t.Run("refused", j.testRefused)
 		return nil
 	}))
 }

@@ -60,3 +60,24 @@ func TestUploadIDWithoutAStateDirectory(t *testing.T) {
 		t.Errorf("got %q, %v; want an id, and why it was not saved", id, unsaved)
 	}
 }
+
+func TestParallelJobsDoNotShareAnUpload(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	start := func() (id string, release func()) {
+		sources, release := reserveUploads([]Source{{Remote: &RemoteDisk{Identity: "disk"}}}, "g/i/1.0.0")
+		id, err := uploadID(sources[0], "g/i/1.0.0", false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return id, release
+	}
+	first, endFirst := start()
+	second, endSecond := start()
+	endSecond()
+	endFirst()
+	resumed, end := start()
+	end()
+	if second == first || resumed != first {
+		t.Errorf("the first job has the upload %s, one beside it %s, and a later one %s", first, second, resumed)
+	}
+}
