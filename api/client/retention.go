@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"loggia/api/v1"
@@ -20,6 +21,12 @@ func (c *Client) Retention(ctx context.Context, g, i string) (v1.Retention, erro
 func (c *Client) PreviewRetention(ctx context.Context, g, i string, p v1.RetentionPolicy) (out v1.Retention, err error) {
 	err = c.do(ctx, call{method: post, path: retentionPath(g, i) + "/preview", in: p, out: &out})
 	return out, err
+}
+
+// VersionNeeds says for each version of a definition, highest first, whether a region should get it. Releases up to 0.9.0
+// lack the route.
+func (c *Client) VersionNeeds(ctx context.Context, g, i, region string) (v1.List[v1.VersionNeed], error) {
+	return fetch[v1.List[v1.VersionNeed]](ctx, c, retentionPath(g, i)+"/needs", url.Values{"region": {region}})
 }
 
 // PutRetention replaces a definition's retention policy.

@@ -15,6 +15,7 @@ import (
 type RetentionService interface {
 	Retention(context.Context, gallery.ImageRef, *gallery.RetentionPolicy) (v1.Retention, error)
 	PutRetention(context.Context, gallery.ImageRef, resource.Condition, gallery.RetentionPolicy) (v1.Retention, error)
+	VersionNeeds(context.Context, gallery.ImageRef, gallery.RegionName) ([]v1.VersionNeed, error)
 	DueExpiry(context.Context) (v1.DueExpiry, error)
 }
 
@@ -34,6 +35,20 @@ func (h *Handler) PreviewRetention(r *http.Request, in v1.RetentionPolicy) (out 
 		return out, err
 	}
 	return h.s.Galleries.Retention(r.Context(), ref, &policy)
+}
+
+// ListVersionNeeds serves GET .../{i}/retention/needs.
+func (h *Handler) ListVersionNeeds(r *http.Request) (out v1.List[v1.VersionNeed], err error) {
+	ref, err := imageRef(r)
+	if err != nil {
+		return out, err
+	}
+	region, err := gallery.ParseRegionName(r.URL.Query().Get("region"))
+	if err != nil {
+		return out, err
+	}
+	all, err := h.s.Galleries.VersionNeeds(r.Context(), ref, region)
+	return list(all), err
 }
 
 // PutRetention serves PUT .../{i}/retention. If-Match refers to the definition's etag.

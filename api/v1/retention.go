@@ -27,6 +27,17 @@ type RetentionDecision struct {
 	Blocked string `json:"blocked,omitempty"`
 }
 
+// VersionNeed says whether a region should get a version.
+type VersionNeed struct {
+	Version string `json:"version"`
+	// Rank is the position among the newest versions, as retention counts them, from 1. A version that all its regions
+	// exclude from latest has none, unless the definition has no other.
+	Rank         int      `json:"rank,omitempty"`
+	Needed       string   `json:"needed,omitempty"`       // why latest, a channel, a rollout or a pin needs it
+	RollbackFrom []string `json:"rollbackFrom,omitempty"` // versions from which a channel of the region would roll back to it
+	Removed      string   `json:"removed,omitempty"`      // why retention would take it from the region again
+}
+
 // HoldExpiryRequest stops retention and all other deletions by age until an operator resumes them.
 type HoldExpiryRequest struct {
 	Reason string `json:"reason"` // shown in the status; at most 256 bytes

@@ -275,6 +275,39 @@ func TestRetentionSparesChannels(t *testing.T) {
 	}
 }
 
+// Region b keeps the channel's own stack, in which no other region would roll back to 1.0.1.
+func TestRetentionSparesArrivingRollbackTarget(t *testing.T) {
+	r := channelHarness(t, 0)
+	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a")})
+	for patch := 2; patch <= 4; patch++ {
+		r.putPending(patch)
+		r.replicate(patch, key(disk(patch), "b", 1), 2)
+	}
+	for _, c := range []command.Command{setStable(1), setStable(2), setStable(3, "a")} {
+		r.do(c)
+	}
+	policy := gallery.RetentionPolicy{Keep: 1, MaxVersions: 1}
+	decide := func() gallery.RetentionAction {
+		action, _ := r.m.View().Retention(debian, policy, r.now).Decide(r.m.View().Version(versionRef(1)))
+		return action
+	}
+	if action := decide(); action != gallery.RetentionDelete {
+		t.Errorf("in a only: %s", action)
+	}
+
+	definition := *r.m.View().Image(debian)
+	definition.Retention = policy
+	need := state.VersionNeeds(r.m.View(), &definition, "b", r.now)[3]
+	if got := fmt.Sprintf("%+v", need); got != "{Version:1.0.1 Rank:4 Needed:rollback target of channel stable RollbackFrom:[1.0.2] Removed:}" {
+		t.Errorf("for b: %s", got)
+	}
+
+	r.do(&command.VersionPut{Version: version(1, disk(1), "a", "a", "b")})
+	if action := decide(); action != gallery.RetentionKeep {
+		t.Errorf("on its way to b: %s", action)
+	}
+}
+
 func TestLostAliases(t *testing.T) {
 	r := channelHarness(t, 0)
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a")})

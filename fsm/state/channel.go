@@ -78,44 +78,6 @@ func isVersion(row *gallery.ImageVersion, version gallery.Version) bool {
 	return row != nil && row.Ref.Version == version
 }
 
-// channelExemptions returns, for each version that a channel, rollout or pin needs, the reason why retention must keep it.
-func (v *View) channelExemptions(image gallery.ImageRef) map[gallery.Version]string {
-	reasons := map[gallery.Version]string{}
-	for _, host := range PinnedHosts(v, image) {
-		if pin := host.Pin(image); v.Revocation(pin.Version) == nil {
-			reasons[pin.Version.Version] = "pinned on a host"
-		}
-	}
-
-	for _, r := range Rollouts(v).OfImage(image) {
-		if r.Active() {
-			reasons[r.Version] = "rolling out on channel " + string(r.Channel)
-		}
-	}
-
-	for _, c := range v.Channels(image) {
-		for _, region := range v.Regions() {
-			for _, audience := range []Audience{Consumer, Owner} {
-				p := v.ChannelPosition(c, region.Name, audience)
-				if p.Previous != nil && reasons[p.Previous.Ref.Version] == "" {
-					reasons[p.Previous.Ref.Version] = "rollback target of channel " + string(c.Name)
-				}
-				if p.Previous != nil && audience == Owner && Rollouts(v).Unproven(p.Previous.Ref) {
-					if next := Fallback(v, p.Current, gallery.Selector{Channel: c.Name}, region.Name); reasons[next.Ref.Version] == "" {
-						reasons[next.Ref.Version] = "fallback of channel " + string(c.Name)
-					}
-				}
-				for _, row := range []*gallery.ImageVersion{p.Target, p.Current} {
-					if row != nil {
-						reasons[row.Ref.Version] = "on channel " + string(c.Name)
-					}
-				}
-			}
-		}
-	}
-	return reasons
-}
-
 var signatures = &table[gallery.Signature]{name: "signature",
 	key: func(s *gallery.Signature) []byte { return text(versionKey(s.Version), s.ID) }}
 

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -22,9 +21,8 @@ type Retention struct {
 	protectsReleases bool
 	rankings         [classCount]*ranking // see rankingOf
 	incomplete       map[*gallery.ImageVersion][]gallery.RegionName
-	latest           map[gallery.RegionName]regionLatest
-	channels         map[gallery.Version]string // see channelExemptions
-	followers        map[string][]Follower      // by current version; see currentOnHost
+	needs            *needs
+	followers        map[string][]Follower // by current version; see currentOnHost
 }
 
 // versionClass selects the versions that a version is ranked against.
@@ -46,9 +44,6 @@ type ranking struct {
 	all     []*gallery.ImageVersion // the versions that would count if every region had its replicas
 }
 
-// regionLatest holds a region's latest version, and the one that would replace it if it were revoked. Each may be nil.
-type regionLatest struct{ current, fallback *gallery.ImageVersion }
-
 // RetentionDecision is what a policy does with one version.
 type RetentionDecision struct {
 	Action gallery.RetentionAction
@@ -62,16 +57,17 @@ type RetentionDecision struct {
 
 // Retention prepares the evaluation of a policy.
 func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, now time.Time) *Retention {
-	return &Retention{
+	r := &Retention{
 		view:             v,
 		image:            ref,
 		policy:           policy,
 		now:              now,
 		protectsReleases: v.Cluster() != nil && v.Cluster().Version >= feature.RetentionProtectsReleases,
 		incomplete:       map[*gallery.ImageVersion][]gallery.RegionName{},
-		latest:           map[gallery.RegionName]regionLatest{},
-		channels:         v.channelExemptions(ref),
+		needs:            newNeeds(v, ref),
 	}
+	r.needs.fallback = r.protectsReleases && policy.MaxVersions != 1
+	return r
 }
 
 // rankingOf builds a class's ranking on first use, because a class with few members takes a scan of all versions.
@@ -86,9 +82,7 @@ func (r *Retention) rankingOf(class versionClass) *ranking {
 			break
 		}
 		row := next.(*gallery.ImageVersion)
-		other := r.classOf(row)
-		counts := other == class || class == classDrained && other == classRelease
-		if !counts || len(row.Imports) > 0 || len(row.Publishing.TargetRegions) == 0 || r.view.Revocation(row.Ref) != nil {
+		if !r.countsFor(class, row) {
 			continue
 		}
 		if len(out.all) < limit {
@@ -100,6 +94,13 @@ func (r *Retention) rankingOf(class versionClass) *ranking {
 	}
 	r.rankings[class] = out
 	return out
+}
+
+// countsFor reports whether a version is among those that the versions of a class are ranked against.
+func (r *Retention) countsFor(class versionClass, row *gallery.ImageVersion) bool {
+	other := r.classOf(row)
+	return (other == class || class == classDrained && other == classRelease) &&
+		len(row.Imports) == 0 && len(row.Publishing.TargetRegions) > 0 && r.view.Revocation(row.Ref) == nil
 }
 
 func (r *Retention) classOf(row *gallery.ImageVersion) versionClass {
@@ -187,7 +188,7 @@ func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersi
 		return gallery.RetentionDelete, fmt.Sprintf("beyond the maximum of %d versions%s", p.MaxVersions, among)
 	case p.MaxAge > 0 && r.now.Sub(row.Created) > p.MaxAge:
 		return gallery.RetentionDelete, "older than the maximum age"
-	case p.Keep > 0 && len(row.Publishing.TargetRegions) > 1:
+	case p.Keep > 0 && (len(row.Publishing.TargetRegions) > 1 || r.needs.joining != ""):
 		return gallery.RetentionShrink, fmt.Sprintf("not among the newest %d%s", p.Keep, among)
 	}
 	return gallery.RetentionKeep, "within the policy"
@@ -223,8 +224,8 @@ func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrives
 		return "locked", ""
 	case row.Safety.BlockDeletionBeforeEndOfLife && (end.IsZero() || r.now.Before(end)):
 		return "protected until its end of life", ""
-	case r.channels[row.Ref.Version] != "":
-		return r.channels[row.Ref.Version], ""
+	case r.needs.onChannel(row) != "":
+		return r.needs.onChannel(row), ""
 	case r.policy.KeepUsed > 0 && r.now.Sub(r.view.Downloads(row.Ref).Last) <= r.policy.KeepUsed:
 		return "downloaded on " + r.view.Downloads(row.Ref).Last.UTC().Format(time.DateOnly), ""
 	case r.policy.KeepUsed > 0 && r.currentOnHost(row):
@@ -235,49 +236,7 @@ func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrives
 		return "", ""
 	}
 
-	for _, t := range row.Publishing.TargetRegions {
-		latest, fallback := r.latestIn(row.Ref.ImageRef, t.Region)
-		switch higher := latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0; {
-		case row.Publishing.ExcludedFromLatest(t.Region):
-		case higher && r.view.Revocation(row.Ref) != nil:
-			return "revoked, and not yet replaced in " + string(t.Region), ""
-		case higher:
-			arrivesIn = cmp.Or(arrivesIn, t.Region)
-		case isVersion(latest, row.Ref.Version):
-			return "latest in " + string(t.Region), ""
-		case r.view.Quarantine(latest.Ref) != nil && !r.newerOffered(row, t.Region):
-			return "latest for other tenants in " + string(t.Region), ""
-		case !r.readableIn(latest, t.Region) && r.newestReadable(row, t.Region):
-			return "newest healthy version in " + string(t.Region), ""
-		case isVersion(fallback, row.Ref.Version):
-			reason = cmp.Or(reason, "fallback if latest is revoked in "+string(t.Region))
-		}
-	}
-	return reason, arrivesIn
-}
-
-// latestIn returns a region's latest version, and the one that would replace it if it were revoked. There is no
-// fallback if the policy allows only one version.
-func (r *Retention) latestIn(image gallery.ImageRef, region gallery.RegionName) (current, fallback *gallery.ImageVersion) {
-	l, known := r.latest[region]
-	if !known {
-		l.current = r.view.Latest(region, image)
-		if l.current != nil && r.protectsReleases && r.policy.MaxVersions != 1 {
-			l.fallback = r.view.latest(image, region, Owner, l.current)
-		}
-		r.latest[region] = l
-	}
-	return l.current, l.fallback
-}
-
-// newerOffered reports whether the consumers of a shared gallery get a newer version than row as latest.
-func (r *Retention) newerOffered(row *gallery.ImageVersion, region gallery.RegionName) bool {
-	for newer := range r.view.VersionsOfImageAfter(row.Ref.ImageRef, &row.Ref.Version) {
-		if !newer.Publishing.ExcludedFromLatest(region) && slices.Contains(r.view.OfferedRegions(newer), region) {
-			return true
-		}
-	}
-	return false
+	return r.needs.asLatest(row)
 }
 
 func (r *Retention) healthyAtHome(row *gallery.ImageVersion) bool {
@@ -291,20 +250,4 @@ func (r *Retention) healthyAtHome(row *gallery.ImageVersion) bool {
 	}
 	_, targeted := row.Publishing.Target(row.Location)
 	return targeted && len(row.Imports) == 0
-}
-
-func (r *Retention) readableIn(row *gallery.ImageVersion, region gallery.RegionName) bool {
-	return slices.ContainsFunc(r.view.ObservedStatus(row), func(s gallery.RegionStatus) bool {
-		return s.Region == region && s.Present
-	})
-}
-
-// newestReadable reports whether row is the highest candidate for latest that is readable in the region.
-func (r *Retention) newestReadable(row *gallery.ImageVersion, region gallery.RegionName) bool {
-	for newer := range r.view.VersionsOfImageAfter(row.Ref.ImageRef, &row.Ref.Version) {
-		if !newer.Publishing.ExcludedFromLatest(region) && r.view.Revocation(newer.Ref) == nil && r.readableIn(newer, region) {
-			return false
-		}
-	}
-	return r.readableIn(row, region)
 }

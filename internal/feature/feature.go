@@ -158,4 +158,6 @@ const (
 	Defragmentation    = 18 // a collection rewrites the scattered parts of current versions, and reports that
 
 	RepeatedImports = 18 // a version records the file that it was imported from, and a failed import can be discarded
+
+	ArrivingRollbacks = 18 // retention keeps a channel's rollback target while it is on its way to a region
 )

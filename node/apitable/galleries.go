@@ -150,6 +150,16 @@ func (h Handlers) images() []Route {
 			At:      authz.Image,
 			Handler: jsonInOut(h.Manage.PreviewRetention),
 		},
+		{
+			Pattern: "GET " + imagePath + "/retention/needs",
+			ID:      "listVersionNeeds",
+			Summary: "List which versions a region should get",
+			Mode:    Read,
+			Action:  versionsType + "/read",
+			At:      authz.Image,
+			Params:  "needs.region",
+			Handler: jsonOut(h.Manage.ListVersionNeeds),
+		},
 	}
 }
 

@@ -127,6 +127,7 @@ var Parameters = map[string]Parameter{
 	"stranded.ca":     query("ca", oneOf("activate", "retire"), "The step of a CA rotation"),
 	"stranded.node":   query("node", text, "The node to remove"),
 	"stranded.region": query("region", text, "The region to remove"),
+	"needs.region":    requiredQuery("region", text, "The region that would get the versions"),
 
 	"file.regions":           query("regions", text, "REGION[=COUNT[=CLASS]], comma-separated; default: the image's, or the home region"),
 	"file.location":          query("location", text, "Home region; default: that of the node"),

@@ -63,6 +63,27 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 	return out, nil
 }
 
+// VersionNeeds says for each version of a definition, highest first, whether a region should get it.
+func (s *Galleries) VersionNeeds(_ context.Context, ref gallery.ImageRef, region gallery.RegionName) ([]v1.VersionNeed, error) {
+	v := s.o.State.View()
+	image, err := found(v.Image(ref), "list needed versions", ref.String())
+	if err != nil {
+		return nil, err
+	}
+	if _, err := found(v.Region(region), "list needed versions", string(region)); err != nil {
+		return nil, err
+	}
+	var out []v1.VersionNeed
+	for _, n := range state.VersionNeeds(v, &image, region, time.Now()) {
+		need := v1.VersionNeed{Version: n.Version.String(), Rank: n.Rank, Needed: n.Needed, Removed: n.Removed}
+		for _, from := range n.RollbackFrom {
+			need.RollbackFrom = append(need.RollbackFrom, from.String())
+		}
+		out = append(out, need)
+	}
+	return out, nil
+}
+
 type retentionDecision struct {
 	version *gallery.ImageVersion
 	state.RetentionDecision

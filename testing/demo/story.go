@@ -262,7 +262,7 @@ func (s *story) checkSurvivors() error {
 	if _, err := s.run(regions[1], "version", "update", version("1.0.0"), "--regions", regions[0]+","+regions[1], "--allow-removal"); err != nil {
 		return err
 	}
-	if _, err := s.run(regions[2], "version", "update", version("1.0.0"), "--regions", strings.Join(regions[:2], ",")+","+regions[2]+"=2"); err != nil {
+	if _, err := s.run(regions[2], "version", "update", version("1.0.0"), "--regions", strings.Join(regions, ",")); err != nil {
 		return err
 	}
 	began = time.Now()
@@ -281,7 +281,7 @@ func (s *story) checkSurvivors() error {
 					from = p.Source
 				}
 			}
-			s.check(len(st.Regions[i].Replicas) == 2, regions[2]+" dropped and added again with 2 replicas", "Completed after %s, from %s",
+			s.check(len(st.Regions[i].Replicas) == 1, regions[2]+" dropped and added again", "Completed after %s, from %s",
 				time.Since(began).Round(100*time.Millisecond), from)
 			return nil
 		}

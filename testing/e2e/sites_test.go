@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"net"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -89,6 +90,51 @@ func TestReplicateSelectsAndRespectsSafeguards(t *testing.T) {
 		c.ok(t, "replicate", "g", "--remove-region", "b", "--released", "--allow-removal")
 		wantInB("2.0.0")
 	}
+}
+
+func TestNewSiteGetsTheVersionsThatMatter(t *testing.T) {
+	t.Parallel()
+	c := startDev(t, "a,b")
+	file := image(t, filepath.Join(c.dir, "image"), 1, 1)
+	for _, name := range []string{"1.0.1", "1.0.2", "1.0.3", "1.0.4", "1.0.5", "1.0.6"} {
+		c.ok(t, "publish", file, "g/i/"+name, "--regions", "a")
+	}
+	for _, name := range []string{"g/i/2.0.0", "g/tests/1.0.0"} {
+		c.ok(t, "publish", file, name, "--regions", "a", "--exclude-from-latest")
+	}
+	c.ok(t, "channel", "set", "g/i/stable", "1.0.1")
+	c.ok(t, "channel", "set", "g/i/stable", "1.0.4")
+	wantAdded := func(want string, args ...string) {
+		t.Helper()
+		var got []string
+		args = append([]string{"replicate", "--add-region", "b"}, args...)
+		for _, v := range read[struct {
+			Versions []struct{ Name, Action string }
+		}](t, c.user, args...).Versions {
+			if v.Action == "add" {
+				got = append(got, path.Base(v.Name))
+			}
+		}
+		if slices.Sort(got); strings.Join(got, " ") != want {
+			t.Errorf("%v adds %v, want %s", args, got, want)
+		}
+	}
+
+	wantAdded("1.0.5 1.0.6", "g/i", "--dry-run", "--newest", "2")
+	wantAdded("1.0.0", "g/tests", "--dry-run", "--newest", "2")
+	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6", "g/i", "--dry-run", "--newest", "3")
+	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6", "g/i", "--dry-run", "--released")
+	wantAdded("1.0.1 1.0.2 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")
+	c.ok(t, "retention", "set", "g/i", "--keep", "1")
+	wantTexts(t, c.ok(t, "replicate", "g/i", "--add-region", "b", "--dry-run"), "retention would remove it: not among the newest 1")
+	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6 2.0.0", "g/i")
+	wantAdded("", "g/i")
+	for _, d := range read[v1.Retention](t, c.user, "retention", "show", "g/i").Versions {
+		if d.Action != "keep" || d.Blocked != "" {
+			t.Errorf("retention takes back what the site got: %+v", d)
+		}
+	}
+	c.ok(t, "channel", "rollback", "g/i/stable")
 }
 
 func TestStoreSpreadFollowsTheAdvice(t *testing.T) {

@@ -105,7 +105,7 @@ func currentDisks(v *state.View, k gallery.RepositoryKey, region gallery.RegionN
 
 	var current []collect.Disk
 	for _, image := range images {
-		for _, version := range currentVersions(v, image.Ref, region) {
+		for _, version := range state.ServedVersions(v, image.Ref, region) {
 			for _, of := range version.Disks {
 				if d, ok := disks[of.Disk]; ok {
 					current = append(current, d)
@@ -115,19 +115,4 @@ func currentDisks(v *state.View, k gallery.RepositoryKey, region gallery.RegionN
 		}
 	}
 	return current
-}
-
-// currentVersions returns what an image's aliases resolve to in a region, highest first.
-func currentVersions(v *state.View, image gallery.ImageRef, region gallery.RegionName) (versions []*gallery.ImageVersion) {
-	selectors := []gallery.Selector{{}}
-	for _, c := range v.Channels(image) {
-		selectors = append(selectors, gallery.Selector{Channel: c.Name})
-	}
-	for _, s := range selectors {
-		if version, err := v.Resolve(image, s, region, state.Owner); err == nil {
-			versions = append(versions, version)
-		}
-	}
-	slices.SortFunc(versions, func(a, b *gallery.ImageVersion) int { return b.Ref.Version.Compare(a.Ref.Version) })
-	return versions
 }

@@ -20,8 +20,8 @@ type Request struct {
 	Target  v1.TargetRegion // with a canonical name; settings that it omits are kept
 	Remove  bool
 
-	Newest   int  // the highest versions of each definition
-	Released bool // the versions that latest, channels and rollouts name
+	Newest   int  // the newest versions of each definition, as retention counts them
+	Released bool // the versions that latest, channels, rollouts and pins need
 
 	AllowRemoval bool
 	SetDefault   bool // also change the default regions of the images
@@ -46,7 +46,8 @@ type Change struct {
 
 	Version  v1.Version `json:"-"`
 	image    v1.Image
-	released bool
+	released bool   // an alias names it, or is moving to it
+	skip     string // why it does not get the region, although the request covers it
 	err      error
 }
 
@@ -129,47 +130,44 @@ func (p *Plan) readDefinition(ctx context.Context, image v1.Image) error {
 	if err != nil {
 		return err
 	}
-	var channels v1.List[v1.Channel]
-	if r.Released {
-		if channels, err = p.cl.Channels(ctx, r.Gallery, image.Name); err != nil {
-			return err
-		}
+	versions := list.Value
+	slices.Reverse(versions)
+	selected, err := p.selectVersions(ctx, image, versions)
+	if err != nil {
+		return err
 	}
+	for _, c := range selected {
+		r.classify(c)
+	}
+	p.Versions = append(p.Versions, selected...)
 
-	var newest v1.Version
-	usable := 0
-	for _, v := range slices.Backward(list.Value) {
-		c := &Change{Name: v.Gallery + "/" + v.Image + "/" + v.Name, Version: v, released: r.isReleased(v, channels.Value)}
-		if usable == 0 {
-			newest = v
-		}
-		all := r.Newest == 0 && !r.Released
-		if all || usable < r.Newest || r.Released && c.released {
-			r.classify(c)
-			p.Versions = append(p.Versions, c)
-		}
-		if unusable(v) == "" {
-			usable++
-		}
-	}
 	if r.SetDefault && image.Name[0] != '@' {
-		c := &Change{Name: image.Gallery + "/" + image.Name, Version: newest, image: image}
+		c := &Change{Name: image.Gallery + "/" + image.Name, Version: model(versions), image: image}
 		r.classifyDefault(c)
 		p.Defaults = append(p.Defaults, c)
 	}
 	return nil
 }
 
-// isReleased reports whether an alias names a version or is moving to it. A removal ignores the aliases of its own region,
-// because they fall back to other versions, which a second run would then remove too.
-func (r Request) isReleased(v v1.Version, channels []v1.Channel) bool {
-	counts := func(region string) bool { return !r.Remove || region != r.Target.Name }
-	serves := func(c v1.VersionChannel) bool { return slices.ContainsFunc(c.Regions, counts) }
-	awaits := func(c v1.Channel) bool {
-		return c.Rollout != nil && c.Rollout.Version == v.Name ||
-			slices.ContainsFunc(c.Regions, func(at v1.ChannelRegion) bool { return at.Pending == v.Name && counts(at.Name) })
+// model returns the version whose regions an image's defaults start with: the highest release, or else the highest version.
+func model(versions []v1.Version) v1.Version {
+	usable := func(v v1.Version) bool { return unusable(v) == "" }
+	release := func(v v1.Version) bool { return usable(v) && !excludedEverywhere(v) }
+	for _, fits := range []func(v1.Version) bool{release, usable, func(v1.Version) bool { return true }} {
+		if i := slices.IndexFunc(versions, fits); i >= 0 {
+			return versions[i]
+		}
 	}
-	return slices.ContainsFunc(v.LatestIn, counts) || slices.ContainsFunc(v.Channels, serves) || slices.ContainsFunc(channels, awaits)
+	return v1.Version{}
+}
+
+func excludedEverywhere(v v1.Version) bool {
+	return !slices.ContainsFunc(v.TargetRegions, func(t v1.TargetRegion) bool {
+		if t.ExcludeFromLatest != nil {
+			return !*t.ExcludeFromLatest
+		}
+		return !v.ExcludeFromLatest
+	})
 }
 
 // unusable returns why nobody could read a version in a new region, or "".
@@ -219,6 +217,8 @@ func (r Request) classify(c *Change) v1.VersionPatch {
 	switch {
 	case !r.Remove && unusable(v) != "":
 		c.Action, c.Note = Skipped, unusable(v)
+	case c.skip != "":
+		c.Action, c.Note = Skipped, c.skip
 	case action == Remove && (v.Location == r.Target.Name || len(targets) == 0):
 		c.refuse(&gallery.Error{
 			Kind:    gallery.ErrNotAllowed,
@@ -229,7 +229,7 @@ func (r Request) classify(c *Change) v1.VersionPatch {
 }
 
 // classifyDefault sets the action of an image, and returns its patch. An image without default regions starts with those
-// of its highest version, because new versions would otherwise go only to the added region.
+// of its highest release, because new versions would otherwise go only to the added region.
 func (r Request) classifyDefault(c *Change) v1.ImagePatch {
 	r.Target.Priority = ""
 	targets := c.image.DefaultRegions
