@@ -22,7 +22,7 @@ const (
 	// settledTolerance multiplies both for an extent that no publish or replication has changed since it was laid out.
 	settledTolerance = 3
 	// partialTolerance multiplies both for what may remain if only a part of an extent is rewritten.
-	partialTolerance = 0.95
+	partialTolerance = 0.8
 	// suspectTolerance multiplies both for the first, inexact measurement.
 	suspectTolerance = 0.85
 	// A smaller gain is not worth a rewrite. An extent may also share the frames at its two ends with its neighbors.
