@@ -312,6 +312,32 @@ func TestOriginSendsOnce(t *testing.T) {
 	}
 }
 
+// After a defragmentation, the origin has other frames than the disk's frame table lists.
+func TestSwarmSharesOtherFrames(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newSwarm(t, 32<<20, 3)
+		origin := s.sites[0]
+		rewritten := servetest.New(t, servetest.Memory())
+		shifted := servetest.Params()
+		shifted.Span *= 2
+		rewritten.Publish(s.disk, shifted)
+		if other := rewritten.Publish(s.disk, servetest.Params()); other.Root != s.v.Root || other.Table == s.v.Table {
+			t.Fatal("the second layout must differ only in its frames")
+		}
+		_, err := copyTo(t, rewritten, s.v, Identity{}, nil, newRegionSource("origin", origin.Region, rewritten))
+		if err != nil {
+			t.Fatal(err)
+		}
+		origin.Region, origin.held = rewritten, rewritten.View()
+
+		s.all(s.sites[1:]...)
+		if sent, _ := s.figures(s.sites[1:]...); sent > 1.5 {
+			t.Errorf("the origin sent %.2f copies, want at most 1.5", sent)
+		}
+		s.settle(s.sites[1:]...)
+	})
+}
+
 // One region dies halfway without notice, and another joins at that time.
 func TestARegionDiesAndOneJoins(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

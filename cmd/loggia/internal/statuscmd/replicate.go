@@ -223,8 +223,8 @@ func awaitRegion(ctx context.Context, ui *output.Printer, cl *client.Client, pla
 		case 0:
 			return nil
 		case pass.failed:
-			return fmt.Errorf("%w: %s lacks %s, such as %s; replication keeps retrying", clierr.ErrSomeFailed,
-				plan.Region, printable.Count(pass.failed, "version"), pass.note)
+			return fmt.Errorf("%w: %s lacks %s, such as %s; %s", clierr.ErrSomeFailed,
+				plan.Region, printable.Count(pass.failed, "version"), pass.note, cmp.Or(pass.advice, "replication keeps retrying"))
 		}
 		if err := backoff.Sleep(ctx, max(pause, time.Duration(len(pending))*statusPause)); err != nil {
 			return err
@@ -237,6 +237,7 @@ type regionPass struct {
 	pending []*retarget.Change
 	failed  int
 	note    string // about the most active of them
+	advice  string // set if waiting does not help one of them
 }
 
 // pollRegion also sets the note of each version.
@@ -262,6 +263,7 @@ func pollRegion(ctx context.Context, cl *client.Client, region string, versions 
 			c.Note = "the node has no leader"
 		case i < 0:
 			now, c.Note = replication.Failing, "it no longer targets the region"
+			pass.advice = "run the command again to add the region back"
 		case s.Regions[i].State == "Completed":
 			c.Note = "complete"
 			continue
