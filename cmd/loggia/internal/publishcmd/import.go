@@ -20,6 +20,7 @@ import (
 	"loggia/cmd/loggia/workflow/connection"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
+	"loggia/cmd/loggia/workflow/replication"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )
@@ -159,7 +160,7 @@ If the new version exists, the command succeeds only if it has the same content 
 }
 
 // awaitCreated waits for the version of an import or a copy, and prints it.
-func awaitCreated(ctx context.Context, env *cli.Env, cl *client.Client, v publish.Result, goal statuscmd.Goal) error {
+func awaitCreated(ctx context.Context, env *cli.Env, cl *client.Client, v publish.Result, goal replication.Goal) error {
 	if v.Existed && len(v.Imports) == 0 {
 		ReportDurable(env.UI, cl, v.Gallery+"/"+v.Image+"/"+v.Name, v)
 	}
