@@ -42,6 +42,7 @@ var owners = []owner{
 	{"filippo.io/age", []string{"internal/agefile"}, "one place decides which keys are accepted, and keeps them out of errors"},
 	{"golang.org/x/oauth2", []string{"api/login"}, "the client has one implementation of user login"},
 	{"github.com/spf13/cobra", []string{"cmd/loggia/internal"}, "only the CLI handles flags"},
+	{"github.com/spf13/pflag", []string{"cmd/loggia/internal"}, "only the CLI handles flags"},
 	{"golang.org/x/term", []string{"cmd/loggia/internal", "internal/terminal"}, "only the CLI and its progress bars use the terminal"},
 	{"go.yaml.in/yaml/v3", []string{"internal/strictyaml", "node/config", "cmd/loggia/internal"}, "files are read by strictyaml and printed by the command"},
 }
@@ -58,7 +59,8 @@ type ban struct {
 var impure = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "crypto/rand", "github.com/google/uuid", "log"}
 
 var bans = []ban{
-	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal"}, false, "workflows run without flags or a terminal, so that tests and other programs can call them"},
+	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal", "loggia/cmd/loggia/sdk"}, false, "workflows run without flags or a terminal, so that the commands and the Go package can both call them"},
+	{[]string{"cmd/loggia/sdk"}, []string{"loggia/cmd/loggia/internal", "github.com/spf13"}, true, "the Go package calls workflows, and links no command line"},
 	{[]string{"cmd/loggia/sdk"}, []string{"loggia/node", "loggia/cluster", "loggia/fsm"}, true, "a program that publishes or pulls does not link the server"},
 	{[]string{"agent"}, []string{"loggia/node", "loggia/cluster", "loggia/fsm"}, false, "a host knows the cluster only through its API"},
 	{[]string{"fsm"}, impure, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},

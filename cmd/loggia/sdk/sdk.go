@@ -1,29 +1,20 @@
-// Package sdk publishes and pulls images from a Go program. Each call runs the code of the loggia command with the same
-// name, and has its defaults, checks and resumption. The zero value of each options type works.
+// Package sdk publishes and pulls images from a Go program. Each call has the defaults, checks and resumption of the
+// loggia command with the same name. The zero value of each options type works.
 //
-// A name is GALLERY/IMAGE/VERSION. Test errors with errors.Is against ErrUsage, ErrReplication and the kinds of package
-// gallery, such as gallery.ErrNotFound.
+// A name is GALLERY/IMAGE/VERSION. Each error matches one of this package's kinds with errors.Is, and also its cause,
+// such as gallery.ErrLocked.
+//
+// The calls of a progress callback do not overlap, and end before the method returns. A slow callback slows the work.
 package sdk
 
 import (
 	"context"
 	"io"
-	"os"
 	"slices"
 	"strings"
-	"sync"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/connection"
-	"loggia/internal/clierr"
-)
-
-var (
-	// ErrUsage marks an invalid argument or option. The message names the matching flag of the loggia command.
-	ErrUsage = clierr.ErrUsage
-	// ErrReplication means that a region has failed, or that the version was deleted during a wait.
-	ErrReplication = clierr.ErrSomeFailed
 )
 
 // Options select the cluster, as the global flags of the loggia command do. What they leave empty comes from the LOGGIA_
@@ -38,13 +29,15 @@ type Options struct {
 
 	// Log receives what the command would print on standard error: warnings, progress and summaries. Nil discards that.
 	Log io.Writer
+
+	TokenFile string // the path of a file with the token, which may be replaced while the client is open
 }
 
 // Client is safe for concurrent use. Its transfers share the memory budget of the process.
 type Client struct {
 	api      *client.Client
 	settings *connection.Settings
-	ui       *output.Printer
+	out      io.Writer // Options.Log
 	cancel   context.CancelFunc
 }
 
@@ -53,47 +46,25 @@ type Client struct {
 func Connect(ctx context.Context, o Options) (*Client, error) {
 	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, cancel)()
-	c := &Client{ui: &output.Printer{Out: os.Stdout, Err: serialized(o.Log)}, cancel: cancel}
-	c.settings = connection.New(life, c.ui, "loggia-sdk")
+	c := &Client{out: serialized(o.Log), cancel: cancel}
+	c.settings = connection.New(life, c.log(connectTerms), "loggia-sdk")
 	c.settings.Choose(o.choices())
 	var err error
 	c.api, err = c.settings.Client()
 	if err != nil {
 		cancel()
-		return nil, err
+		return nil, connectTerms.explain(ctx, err)
 	}
 	return c, nil
 }
 
-// API returns the client for all other requests, such as those for channels.
+// API returns the client for all other requests, such as those for channels. See Explain for its errors.
 func (c *Client) API() *client.Client { return c.api }
 
 // Close releases the client's connections.
 func (c *Client) Close() {
 	c.cancel()
 	c.api.Close()
-}
-
-// serialized makes a writer safe for concurrent use. A file stays as it is, so that a terminal gets progress bars.
-func serialized(w io.Writer) io.Writer {
-	switch w.(type) {
-	case nil:
-		return io.Discard
-	case *os.File:
-		return w
-	}
-	return &lockedWriter{w: w}
-}
-
-type lockedWriter struct {
-	mu sync.Mutex
-	w  io.Writer
-}
-
-func (l *lockedWriter) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.w.Write(p)
 }
 
 func (o Options) choices() connection.Choices {
@@ -106,6 +77,7 @@ func (o Options) choices() connection.Choices {
 	choices := connection.Choices{
 		Context:       given(o.Context),
 		Token:         given(o.Token),
+		TokenFile:     given(o.TokenFile),
 		CACert:        given(o.CACert),
 		Subscription:  given(o.Subscription),
 		ResourceGroup: given(o.ResourceGroup),

@@ -1,6 +1,7 @@
 package sdk_test
 
 import (
+	"archive/tar"
 	"bytes"
 	"compress/gzip"
 	"context"
@@ -16,9 +17,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"loggia/api/client"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/sdk"
 	"loggia/cmd/loggia/workflow/dev"
 	"loggia/gallery"
@@ -154,5 +158,114 @@ func TestManualShowsTheExample(t *testing.T) {
 	body, _, _ = strings.Cut(strings.ReplaceAll(body, "\n\t", "\n"), "// Output")
 	if !strings.Contains(string(page), "```go"+body+"```") {
 		t.Errorf("the manual lacks:%s", body)
+	}
+}
+
+func TestProgressIsReported(t *testing.T) {
+	ctx, c := t.Context(), connect(t, sdk.Options{})
+	check(os.WriteFile("progress.raw", disk[:8192], 0o600))
+	steps := map[string]sdk.PublishProgress{}
+	_, err := c.Publish(ctx, "debian.raw.gz", "progress/os/1.0.0", sdk.PublishOptions{
+		Regions: []string{"west", "east"}, DataDisks: map[int]string{2: "progress.raw"}, Bases: []string{},
+		Progress: func(p sdk.PublishProgress) { steps[fmt.Sprint(p.Step, " ", p.File, " ", p.LUN)] = p },
+	})
+	check(err)
+	if p := steps["read debian.raw.gz -1"]; p.Done == 0 {
+		t.Errorf("no file was read: %+v", steps)
+	}
+	for step, size := range map[string]int{"upload debian.raw.gz -1": len(disk), "upload progress.raw 2": 8192} {
+		if p := steps[step]; p.Done != int64(size) || p.Total != p.Done || p.Sent == 0 {
+			t.Errorf("%s ended at %+v", step, p)
+		}
+	}
+
+	var status v1.VersionStatus
+	check(c.WaitWith(ctx, "progress/os/1.0.0", sdk.WaitOptions{Count: 2, Progress: func(s v1.VersionStatus) { status = s }}))
+	if status.State != "Completed" || len(status.Regions) != 2 {
+		t.Errorf("the wait ended at %+v", status)
+	}
+
+	var pulled sdk.PullProgress
+	_, err = c.Pull(ctx, "progress/os/latest", "progress.out", sdk.PullOptions{
+		Seed: "debian.raw", Progress: func(p sdk.PullProgress) { pulled = p },
+	})
+	if size := int64(len(disk)); err != nil || pulled != (sdk.PullProgress{Done: size, Total: size, Reused: size}) {
+		t.Errorf("the pull ended at %+v: %v", pulled, err)
+	}
+}
+
+func TestWaitFailsIfItsRegionIsRemoved(t *testing.T) {
+	ctx, c := t.Context(), connect(t, sdk.Options{})
+	_, err := c.Publish(ctx, "debian.raw", "rival/os/1.0.0", sdk.PublishOptions{})
+	check(err)
+	setRegions := func(regions ...v1.TargetRegion) {
+		_, err := c.API().PatchVersion(ctx, "rival", "os", "1.0.0", v1.VersionPatch{TargetRegions: &regions}, client.Precondition{})
+		check(err)
+	}
+	_, err = c.API().PauseRegion(ctx, "east")
+	check(err)
+	defer c.API().ResumeRegion(ctx, "east")
+	setRegions(v1.TargetRegion{Name: "west"}, v1.TargetRegion{Name: "east"})
+
+	limited, cancel := context.WithCancel(ctx)
+	err = c.WaitWith(limited, "rival/os/1.0.0", sdk.WaitOptions{Progress: func(v1.VersionStatus) { cancel() }})
+	if !errors.Is(err, sdk.ErrInterrupted) || !errors.Is(err, context.Canceled) {
+		t.Errorf("an interrupted wait: %v", err)
+	}
+
+	remove := sync.OnceFunc(func() { setRegions(v1.TargetRegion{Name: "west"}) })
+	err = c.WaitWith(ctx, "rival/os/1.0.0", sdk.WaitOptions{Progress: func(v1.VersionStatus) { remove() }})
+	if !errors.Is(err, sdk.ErrReplication) || !strings.Contains(err.Error(), "no longer targets east") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAdviceCanBeFollowed(t *testing.T) {
+	var log strings.Builder
+	ctx, c := t.Context(), connect(t, sdk.Options{Log: &log})
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for _, name := range []string{"a.raw", "b.raw"} {
+		check(w.WriteHeader(&tar.Header{Name: name, Size: int64(len(disk)), Mode: 0o600}))
+		_, err := w.Write(disk)
+		check(err)
+	}
+	check(errors.Join(w.Close(), os.WriteFile("two.tar", archive.Bytes(), 0o600)))
+	publish := func(file, version string, o sdk.PublishOptions) error {
+		_, err := c.Publish(ctx, file, "advice/os/"+version, o)
+		return err
+	}
+	pull := func(file string, o sdk.PullOptions) error {
+		_, err := c.Pull(ctx, "advice/os/1.0.0", file, o)
+		return err
+	}
+	windows := sdk.Definition{OSType: "windows", HyperVGeneration: "V1"}
+
+	for i, step := range []struct {
+		got, kind error
+		advice    string
+	}{
+		{publish("two.tar", "1.0.0", sdk.PublishOptions{}), sdk.ErrUsage, "choose one with PublishOptions.Member"},
+		{publish("two.tar", "1.0.0", sdk.PublishOptions{Member: "b.raw", Definition: windows, Priority: "low"}), nil, ""},
+		{publish("debian.raw", "1.0.0", sdk.PublishOptions{Priority: "high"}), sdk.ErrConflict, "PublishOptions.Priority differs"},
+		{publish("debian.raw", "2.0.0", sdk.PublishOptions{Definition: sdk.Definition{OSType: "Linux"}}), sdk.ErrConflict, "(Windows, Generalized, V1, x64)"},
+		{publish("debian.raw", "2.0.0", sdk.PublishOptions{Definition: sdk.Definition{OSType: "Plan9"}}), sdk.ErrUsage, "osType"},
+		{publish("debian.raw", "2.0.0", sdk.PublishOptions{FromDescriptor: true}), sdk.ErrUsage, "with PublishOptions.Definition"},
+		{publish("debian.raw", "2.0.0", sdk.PublishOptions{Format: "zip"}), sdk.ErrUsage, `PublishOptions.Format "zip"`},
+		{publish("debian.raw", "2.0.0", sdk.PublishOptions{Bases: []string{"os"}}), sdk.ErrUsage, "PublishOptions.Bases"},
+		{publish("debian.raw", "2.0.0", sdk.PublishOptions{DataDisks: map[int]string{-1: "x"}}), sdk.ErrUsage, "PublishOptions.DataDisks"},
+		{pull("advice.raw", sdk.PullOptions{Seed: "two.tar"}), sdk.ErrUsage, "choose one with PullOptions.SeedMember"},
+		{pull("advice.raw", sdk.PullOptions{Seed: "two.tar", SeedMember: "a.raw"}), nil, ""},
+		{pull("advice.raw", sdk.PullOptions{Compress: true}), sdk.ErrUsage, `requires PullOptions.Format "qcow2"`},
+		{pull("advice.raw", sdk.PullOptions{SignedAs: "g/i"}), sdk.ErrUsage, "needs PullOptions.VerifyKeys"},
+		{pull("advice.ova", sdk.PullOptions{}), nil, ""},
+		{connect(t, sdk.Options{Subscription: "none"}).Wait(ctx, "advice/os/1.0.0"), sdk.ErrNotFound, "check Options.Subscription"},
+	} {
+		if text := fmt.Sprint(step.got); !errors.Is(step.got, step.kind) || !strings.Contains(text, step.advice) || strings.Contains(text, "--") {
+			t.Errorf("step %d: got %v, want %v with %q", i, step.got, step.kind, step.advice)
+		}
+	}
+	if !strings.Contains(log.String(), `warning: PullOptions.Format "auto"`) || strings.Contains(log.String(), "--") {
+		t.Errorf("the log has flags:\n%s", &log)
 	}
 }

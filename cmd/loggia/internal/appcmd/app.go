@@ -16,7 +16,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
-	"loggia/cmd/loggia/internal/pullcmd"
+	"loggia/cmd/loggia/workflow/download"
 	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
@@ -238,7 +238,9 @@ func appPull(env *cli.Env) *cobra.Command {
 		if config {
 			which = gallery.LUNConfig
 		}
-		return pullcmd.Download(cmd.Context(), env.UI, cl, v, pullcmd.Target{Disk: param.DiskName(which), Out: out, Format: as})
+		_, err = download.Disk(cmd.Context(), env.UI, cl, v,
+			download.Options{Disk: param.DiskName(which), Out: out, Stdout: env.UI.Out, Format: as})
+		return err
 	})
 	return cmd
 }

@@ -199,7 +199,7 @@ func (b *bootTest) testFile(ctx context.Context, name, file string) error {
 	if err != nil {
 		return err
 	}
-	defer publishcmd.CloseSources(sources)
+	defer publish.CloseSources(sources)
 	for _, s := range sources {
 		disk, _ := os.Stat(s.Path)
 		for _, path := range []string{b.serialLog, b.options.Screenshot} {

@@ -20,9 +20,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/workflow/bundling"
 	"loggia/cmd/loggia/workflow/imagefile"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/trust"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -47,7 +47,7 @@ func resolveBase(cmd *cobra.Command, cl *client.Client, base, region string) (*v
 	if !cmd.Flags().Changed("base") {
 		return nil, nil
 	}
-	short, err := publishcmd.ResolveBases(cmd.Context(), cl, []string{input.ShortSharedName(base, "GALLERY/IMAGE/VERSION")})
+	short, err := publish.ResolveBases(cmd.Context(), cl, []string{input.ShortSharedName(base, "GALLERY/IMAGE/VERSION")})
 	if err != nil {
 		return nil, err
 	}

@@ -15,8 +15,8 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/pullcmd"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/download"
 	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/trust"
 	"loggia/diskformat"
@@ -148,7 +148,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 		opts.SeedDone = closeSeed
 		o.as.Apply(&opts, v1.Version{Published: b.Published}, d.Root)
 
-		p, err := pullcmd.Run(ctx, ui, disk, opts)
+		p, err := download.Run(ctx, ui.Out, disk, opts)
 		bars.Close()
 		if err == nil {
 			imagefile.WarnAfterWrite(ui, o.out)

@@ -15,6 +15,7 @@ import (
 	"loggia/cmd/loggia/internal/statuscmd"
 	"loggia/cmd/loggia/workflow/bundling"
 	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/trust"
 )
 
@@ -83,7 +84,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		if v.Existed && !v.Cured {
 			fmt.Fprintf(env.UI.Err, "%s already exists with this content\n", strings.Join(n, "/"))
 		} else {
-			publishcmd.ReportDurable(env.UI, cl, strings.Join(n, "/"), v)
+			publish.ReportDurable(env.UI, cl, strings.Join(n, "/"), v)
 		}
 		return statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal)
 	})

@@ -162,7 +162,7 @@ If the new version exists, the command succeeds only if it has the same content 
 // awaitCreated waits for the version of an import or a copy, and prints it.
 func awaitCreated(ctx context.Context, env *cli.Env, cl *client.Client, v publish.Result, goal replication.Goal) error {
 	if v.Existed && len(v.Imports) == 0 {
-		ReportDurable(env.UI, cl, v.Gallery+"/"+v.Image+"/"+v.Name, v)
+		publish.ReportDurable(env.UI, cl, v.Gallery+"/"+v.Image+"/"+v.Name, v)
 	}
 	if err := statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal); err != nil {
 		return err

@@ -2,7 +2,6 @@
 package publishcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -19,17 +18,14 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/statuscmd"
-	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/connection"
 	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/replication"
 	"loggia/gallery"
-	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
-	"loggia/internal/progress"
 	"loggia/internal/textinput"
 )
 
@@ -102,7 +98,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 		if request.Sources, err = OpenSources(cmd.Context(), env.UI, args[0], o.image, o.disks); err != nil {
 			return err
 		}
-		defer CloseSources(request.Sources)
+		defer publish.CloseSources(request.Sources)
 		if err := o.useDescriptor(cmd.Context(), NewPublisher(env.UI, cl), &request, request.Sources[0].Disk.Image.Descriptor); err != nil {
 			return err
 		}
@@ -122,33 +118,12 @@ const fromDescriptorHelp = "create a missing image definition with the OS, firmw
 
 // useDescriptor applies --from-descriptor to a request, and warns if the descriptor differs from the definition.
 func (o *Options) useDescriptor(ctx context.Context, p publish.Publisher, r *publish.Request, descriptor []byte) error {
-	machine := publish.ParseDescriptor(descriptor)
-	if o.fromDescriptor {
-		if machine == (publish.Machine{}) {
-			return clierr.Usagef("--from-descriptor: the image must be an OVA that declares its OS or firmware; " +
-				"omit the flag, and choose the settings with loggia image create")
-		}
-		r.Definition = machine.Definition()
-	}
-	p.CheckDescriptor(ctx, *r, machine)
-	return nil
+	return p.UseDescriptor(ctx, r, descriptor, o.fromDescriptor, publish.Attributes{})
 }
 
 // NewPublisher returns a publisher that shows its progress and warnings on standard error.
 func NewPublisher(ui *output.Printer, cl *client.Client) publish.Publisher {
-	return publish.Publisher{
-		Budget:  budget.OfProcess(),
-		Client:  cl,
-		Warn:    ui.Warn,
-		Created: func(message string) { fmt.Fprintln(ui.Err, printable.Line(message)) },
-		Waiting: func(what string) (done func()) {
-			ui.Notef("%s", what)
-			return progress.Waiting(ui.Err, "waiting")
-		},
-		Track: func(name, path string) publish.Tracker {
-			return uploadBar{board: progress.NewBoard(ui.Err), out: ui.Err, name: name, path: path, started: time.Now()}
-		},
-	}
+	return publish.New(ui, cl)
 }
 
 // NewRequest turns the flags into a publish request for the version n (gallery, image and version name). The caller
@@ -176,7 +151,7 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 		}
 	}
 
-	bases, err := ResolveBases(cmd.Context(), cl, o.base)
+	bases, err := publish.ResolveBases(cmd.Context(), cl, o.base)
 	return publish.Request{
 		Version:    v,
 		NoDefaults: o.noDefaults,
@@ -192,76 +167,23 @@ func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, 
 	if err != nil {
 		return err
 	}
-	ReportDurable(ui, cl, r.Version.Gallery+"/"+r.Version.Image+"/"+r.Version.Name, v)
+	publish.ReportDurable(ui, cl, r.Version.Gallery+"/"+r.Version.Image+"/"+r.Version.Name, v)
 	return statuscmd.WaitAndPrint(ctx, ui, cl, v.Version, g)
 }
 
-// ReportDurable prints where a published version is stored. That is usually its home region, but may be another one
-// after a failover or the loss of a region.
-func ReportDurable(ui *output.Printer, cl *client.Client, name string, v publish.Result) {
-	if v.Cured {
-		ui.Notef("%s is repaired", name)
-	}
-	switch home := v.Location; {
-	case v.Existed && len(v.ReadableIn) == 0:
-		ui.Notef("%s already exists with this content, and is still being replicated", name)
-	case v.Existed && !slices.Contains(v.ReadableIn, home):
-		ui.Notef("%s is durable in %s", name, strings.Join(v.ReadableIn, ", "))
-	case !v.Existed && cl.AwayFrom() == home && home != "":
-		ui.Notef("%s is durable at %s; region %s is unavailable, and gets it on its return", name, cl.Address(), home)
-	default:
-		ui.Notef("%s is durable in %s", name, home)
-	}
-}
-
 // OpenSources opens the disks of an image and the values of --data-disk. The OS disk comes first.
-func OpenSources(ctx context.Context, ui *output.Printer, file string, flags imagefile.Input,
-	dataDisks []string) ([]publish.Source, error) {
-	var extra []publish.Source
-	for _, item := range dataDisks {
-		lun, path, ok := strings.Cut(item, "=")
-		k, err := strconv.Atoi(lun)
-		if !ok || err != nil || k < 0 || k > gallery.MaxLUN {
+func OpenSources(ctx context.Context, ui *output.Printer, file string, in imagefile.Input,
+	values []string) ([]publish.Source, error) {
+	var dataDisks []publish.DataDisk
+	for _, item := range values {
+		text, path, ok := strings.Cut(item, "=")
+		lun, err := strconv.Atoi(text)
+		if !ok || err != nil || lun < 0 || lun > gallery.MaxLUN {
 			return nil, clierr.Usagef("--data-disk: %q: must be LUN=FILE, LUN 0 to %d", item, gallery.MaxLUN)
 		}
-		extra = append(extra, publish.Source{LUN: k, Path: path})
+		dataDisks = append(dataDisks, publish.DataDisk{LUN: lun, Path: path})
 	}
-
-	disks, err := imagefile.OpenDisks(ctx, ui, file, flags)
-	if err != nil {
-		return nil, err
-	}
-	list := []publish.Source{{LUN: gallery.LUNOS, Path: file, Disk: disks[0]}}
-	if disks[0].Member != "" {
-		fmt.Fprintf(ui.Err, "%s: %q is the OS disk\n", file, disks[0].Member)
-	}
-	for n, d := range disks[1:] {
-		fmt.Fprintf(ui.Err, "%s: %q is the data disk at LUN %d\n", file, d.Member, n)
-		list = append(list, publish.Source{LUN: n, Path: file, Disk: d})
-	}
-
-	for _, s := range extra {
-		if s.LUN < len(disks)-1 {
-			err = clierr.Usagef("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.LUN, file, len(disks)-1)
-		} else {
-			s.Disk, err = imagefile.Open(ctx, ui, s.Path, imagefile.Input{Format: flags.Format, AsIs: flags.AsIs}, "")
-		}
-		if err != nil {
-			CloseSources(list)
-			return nil, err
-		}
-		list = append(list, s)
-	}
-
-	// A version lists its disks in LUN order, whatever the order of the flags.
-	slices.SortStableFunc(list, func(a, b publish.Source) int { return cmp.Compare(a.LUN, b.LUN) })
-	return list, nil
-}
-
-func CloseSources(sources []publish.Source) {
-	for _, s := range sources {
-		s.Disk.Close()
-	}
+	return publish.OpenSources(ctx, ui, file, in, dataDisks, nil)
 }
 
 // encryptionSetFlag resolves --encryption-set to a resource id. An empty value is an error, so that an unset shell
@@ -276,31 +198,6 @@ func encryptionSetFlag(conn *connection.Settings, cmd *cobra.Command, cl *client
 		return "", fmt.Errorf("--encryption-set: %w", err)
 	}
 	return set.ID, nil
-}
-
-// ResolveBases returns the values of --base as short names. An empty list stays distinct from nil: it means no base.
-func ResolveBases(ctx context.Context, cl *client.Client, values []string) ([]string, error) {
-	bases := slices.Clone(values)
-	for i, base := range values {
-		if arm.IsResourceID(base) {
-			name, of, err := arm.ParseResourceID(base)
-			if err != nil {
-				return nil, fmt.Errorf("--base: %w", err)
-			}
-			sub, err := cl.SubscriptionID(ctx)
-			if err != nil {
-				return nil, err
-			}
-			if of.Subscription != string(sub) {
-				return nil, clierr.Usagef("--base: %q must be in the subscription of the new version, %s", base, sub)
-			}
-			bases[i] = name
-		}
-		if _, err := param.SplitName(bases[i], 3); err != nil {
-			return nil, fmt.Errorf("--base: %w", err)
-		}
-	}
-	return bases, nil
 }
 
 const DryRunHelp = "show the bytes and time for each region under the current bandwidth limits, and change nothing"

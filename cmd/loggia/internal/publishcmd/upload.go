@@ -3,9 +3,6 @@ package publishcmd
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,8 +15,6 @@ import (
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/printable"
-	"loggia/internal/progress"
-	transfer "loggia/transfer/publish"
 )
 
 func Upload(env *cli.Env) *cobra.Command {
@@ -79,32 +74,4 @@ func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file s
 func snapshotTable(s v1.Snapshot) output.Table {
 	return output.Table{Head: []string{"GROUP", "NAME", "LOCATION", "SIZE", "STATE"},
 		Rows: [][]string{{s.ResourceGroup, s.Name, s.Location, printable.Size(s.Size), s.State}}}
-}
-
-// uploadBar shows the upload of one disk. It implements publish.Tracker.
-type uploadBar struct {
-	board      *progress.Board
-	out        io.Writer
-	name, path string
-	started    time.Time
-}
-
-func (u uploadBar) Progress(p transfer.Progress) {
-	u.board.Set(progress.Bar{
-		Name:     u.name,
-		Done:     p.AllocatedRead,
-		Total:    p.Allocated,
-		Complete: p.Allocated == 0,
-		Note:     printable.Size(p.SentStored) + " sent",
-	}.WithRate(u.started))
-}
-
-func (u uploadBar) Note(text string) { u.board.Set(progress.Bar{Name: u.name, Note: text}) }
-
-func (u uploadBar) Done(result transfer.Result, err error) {
-	u.board.Close()
-	if err == nil {
-		fmt.Fprintf(u.out, "%s: %s of data, sent %s in %s\n", u.path, printable.Size(result.Data), printable.Size(result.SentStored),
-			time.Since(u.started).Round(100*time.Millisecond))
-	}
 }

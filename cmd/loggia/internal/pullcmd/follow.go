@@ -18,12 +18,14 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/download"
 	"loggia/cmd/loggia/workflow/exit"
 	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/logqueue"
 	"loggia/internal/textinput"
+	"loggia/transfer/pull"
 )
 
 type followFlags struct {
@@ -63,30 +65,32 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 }
 
 // followVersion keeps the output of a pull at the version that latest or a channel resolves to, until ctx ends.
-func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, region string,
-	target Target, flags followFlags) error {
-	as := target.Format
+// It passes the result of each pull through report.
+func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, target download.Request,
+	flags followFlags, report func(v1.Version, pull.Progress, error) error) error {
+	n, as := target.Name, target.Format
 	format := fmt.Sprintf("%s compress=%t round-up=%t", as.Format, as.Compress, as.RoundUp)
-	if target.verify.Enabled() {
+	if target.Trust.Enabled() {
 		format += " signed" // a file from a run without keys is pulled again
 	}
 
 	o := follow.Options{
 		Client:      cl,
-		Name:        follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: region},
+		Name:        follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: target.Region},
 		File:        target.Out,
 		Format:      format,
 		Interval:    flags.interval,
 		HookTimeout: flags.hookTimeout,
 		Log:         ui.Err,
 		Select: func(ctx context.Context, v v1.Version) (v1.Disk, error) {
-			if err := target.verify.VerifyVersion(ctx, cl, n, v, io.Discard); err != nil {
+			if err := target.Trust.VerifyVersion(ctx, cl, n, v, io.Discard); err != nil {
 				return v1.Disk{}, err
 			}
 			return param.FindDisk(v, target.Disk)
 		},
 		Install: func(ctx context.Context, v v1.Version, first bool) error {
-			return replaceOutput(ctx, ui, cl, v, target, first)
+			done, err := replaceOutput(ctx, ui, cl, v, target.Options, first)
+			return report(v, done, err)
 		},
 		Fatal: func(err error) bool {
 			closedOutput := errors.As(err, new(*fs.PathError)) && errors.Is(err, syscall.EPIPE) // the reader of --json has ended
@@ -107,14 +111,15 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 
 // replaceOutput pulls a version over the current output, which serves as the seed if it is readable. --seed applies only to
 // the first pull.
-func replaceOutput(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, q Target, first bool) error {
-	if q.seed == "" || !first {
+func replaceOutput(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, q download.Options,
+	first bool) (pull.Progress, error) {
+	if q.Seed == "" || !first {
 		flags := imagefile.Input{AsIs: true}
 		if current, err := imagefile.OpenSeed(ctx, ui, q.Out, flags, q.Disk); err == nil {
 			current.Close()
-			q.seed = q.Out
-			q.seedFlags = flags
+			q.Seed = q.Out
+			q.SeedInput = flags
 		}
 	}
-	return Download(ctx, ui, cl, v, q)
+	return download.Disk(ctx, ui, cl, v, q)
 }

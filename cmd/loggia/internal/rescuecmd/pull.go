@@ -13,7 +13,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/pullcmd"
+	"loggia/cmd/loggia/workflow/download"
 	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/cmd/loggia/workflow/trust"
@@ -226,7 +226,7 @@ func (o *pullOptions) write(ctx context.Context, ui *output.Printer, r *rescue.R
 	}
 	o.as.Apply(&options, described, c.disk.Root)
 
-	p, err := pullcmd.Run(ctx, ui, disk, options)
+	p, err := download.Run(ctx, ui.Out, disk, options)
 	bars.Close()
 	if err != nil {
 		return rescue.Classify(err)

@@ -1,4 +1,4 @@
-// Package exit maps the errors of commands to exit codes.
+// Package exit maps errors to the exit codes of commands, and to the error kinds of the Go package.
 package exit
 
 import (
@@ -30,12 +30,22 @@ const (
 	Interrupted  = 130
 )
 
+// codes maps errors to exit codes, and the first match counts. The first row of each code is its kind.
 var codes = []struct {
 	kind error
 	code int
 }{
 	{clierr.ErrUsage, Usage},
 	{clierr.ErrSomeFailed, SomeFailed},
+	{errors.New("failed"), Failed},
+	{errors.New("not found"), NotFound},
+	{errors.New("denied"), Denied},
+	{errors.New("conflict"), Conflict},
+	{errors.New("no leader"), NoLeader},
+	{errors.New("unreachable"), Unreachable},
+	{errors.New("verification failed"), Verification},
+	{errors.New("interrupted"), Interrupted},
+
 	// These two errors also match the kind of the response that caused them, so they must precede those kinds.
 	{gallery.ErrUnknownOutcome, NoLeader},
 	{client.ErrOldNode, Conflict},
@@ -78,6 +88,16 @@ func Code(err error) int {
 		return Unreachable
 	}
 	return Failed
+}
+
+// Kind returns the error that stands for all failures with an exit code, or nil if no failure has that code.
+func Kind(code int) error {
+	for _, e := range codes {
+		if e.code == code {
+			return e.kind
+		}
+	}
+	return nil
 }
 
 // AfterSignal returns the error that a command exits with, given its context and the error that it returned. Once a

@@ -11,7 +11,7 @@ import (
 	"loggia/internal/printable"
 )
 
-// Goal is the set of regions to wait for. At most one of Home, All, Count and Regions is set.
+// Goal is the set of regions to wait for. Home and All exclude each other, and Regions.
 type Goal struct {
 	Home    bool
 	All     bool

@@ -1,0 +1,157 @@
+package sdk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/exit"
+	"loggia/gallery"
+	"loggia/internal/clierr"
+)
+
+// moduleDir is set before TestMain leaves the package's directory.
+var moduleDir, _ = filepath.Abs("../../..")
+
+// otherFlags are in messages that a program never gets, or belong to other programs.
+var otherFlags = map[string]string{
+	"--account": "import only", "--exec": "pull --follow only", "--exec-timeout": "pull --follow only",
+	"--key": "cosign, and encryption-set only", "--scope": "commands that take a scope only",
+	"--bundle": "cosign", "--new-bundle-format": "cosign", "--long": "zstd", "--restore-image": "ntfsclone",
+	"--export-format": "rbd", "--vfs-cache-mode": "rclone", "--relocate": "sfdisk",
+}
+
+// literals returns the text of the string expressions in a package and in all that it imports from this module.
+func literals(t *testing.T, dir string, seen map[string]bool) (texts []string) {
+	if seen[dir] {
+		return nil
+	}
+	seen[dir] = true
+	files, _ := filepath.Glob(filepath.Join(moduleDir, dir, "*.go"))
+	for _, name := range files {
+		if strings.HasSuffix(name, "_test.go") || filepath.Base(name) == "terms.go" {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(file, func(n ast.Node) bool {
+			text, isText := joinedText(n)
+			if imported, ok := strings.CutPrefix(text, "loggia/"); ok && strings.HasPrefix(dir, "node/") == strings.HasPrefix(imported, "node/") {
+				texts = append(texts, literals(t, imported, seen)...)
+			} else if isText {
+				texts = append(texts, text)
+			}
+			return !isText
+		})
+	}
+	return texts
+}
+
+func joinedText(n ast.Node) (string, bool) {
+	switch n := n.(type) {
+	case *ast.BasicLit:
+		text, err := strconv.Unquote(n.Value)
+		return text, err == nil
+	case *ast.BinaryExpr:
+		left, leftOK := joinedText(n.X)
+		right, rightOK := joinedText(n.Y)
+		return left + right, leftOK && rightOK
+	}
+	return "", false
+}
+
+func TestEveryFlagInAMessageHasAnOption(t *testing.T) {
+	seen := map[string]bool{}
+	texts := literals(t, "cmd/loggia/sdk", seen)
+	texts = append(texts, literals(t, "node/auth/access", seen)...) // every request can get its refusals
+	flags := 0
+	for _, text := range texts {
+		for _, match := range flagOrQuotation.FindAllString(connectTerms.rephrase(text), -1) {
+			if !strings.HasPrefix(match, "--") || strings.HasPrefix(match, "---") { // the second is PEM
+				continue
+			}
+			flags++
+			if cmp.Or(publishTerms[match], pullTerms[match], waitTerms[match], otherFlags[match]) == "" {
+				t.Errorf("no option stands for %s in %q", match, text)
+			}
+		}
+	}
+	if flags < 40 {
+		t.Errorf("found only %d flags in %d packages", flags, len(seen))
+	}
+}
+
+func TestTermsNameWhatExists(t *testing.T) {
+	var texts []string
+	for _, table := range []terms{connectTerms, publishTerms, pullTerms, waitTerms} {
+		texts = slices.AppendSeq(texts, maps.Values(table))
+	}
+	for _, p := range phrases {
+		texts = append(texts, p.replacement)
+	}
+	types := map[string]any{
+		"Options": Options{}, "PublishOptions": PublishOptions{}, "PullOptions": PullOptions{},
+		"v1.Import": v1.Import{}, "v1.ImagePatch": v1.ImagePatch{}, "Client.API()": &client.Client{},
+	}
+	for _, m := range regexp.MustCompile(`([\w.()]+)\.([A-Z]\w+)`).FindAllStringSubmatch(strings.Join(texts, " "), -1) {
+		value := reflect.ValueOf(types[m[1]])
+		if !value.MethodByName(m[2]).IsValid() && !reflect.Indirect(value).FieldByName(m[2]).IsValid() {
+			t.Errorf("%s does not exist", m[0])
+		}
+	}
+}
+
+func TestRephraseLeavesOtherTextAlone(t *testing.T) {
+	for _, text := range []string{
+		`the archive has "--member" and "a \" --force"`,
+		"open /tmp/--force: denied; --force.raw and a--seed, too",
+		"an operator can run loggia verify --format json --subscription s",
+		"decompress it with zstd -d --long=31",
+		"run sfdisk --relocate gpt-bak-std /dev/x if the disk has a GPT, or else wipefs --force --offset 0x10 /dev/x",
+	} {
+		if got := pullTerms.rephrase(text); got != text {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+}
+
+func TestEachExitCodeHasOneKind(t *testing.T) {
+	cases := []struct {
+		code        int
+		kind, cause error
+	}{
+		{1, ErrFailed, io.ErrUnexpectedEOF}, {2, ErrUsage, gallery.ErrInvalid}, {3, ErrNotFound, gallery.ErrNotFound},
+		{4, ErrDenied, gallery.ErrForbidden}, {5, ErrConflict, &gallery.Error{Kind: gallery.ErrLocked}},
+		{6, ErrReplication, clierr.ErrSomeFailed}, {7, ErrNoLeader, gallery.ErrUnknownOutcome},
+		{8, ErrUnreachable, fs.ErrNotExist}, {9, ErrVerification, gallery.ErrVerification}, {130, ErrInterrupted, context.Canceled},
+	}
+	for _, c := range cases {
+		err := Explain(fmt.Errorf("call: %w", c.cause))
+		if ExitCode(err) != c.code || ExitCode(c.kind) != c.code || exit.Code(c.cause) != c.code || !errors.Is(err, c.cause) {
+			t.Errorf("%v: exit code %d, want %d and its cause", err, ExitCode(err), c.code)
+		}
+		for _, other := range cases {
+			if errors.Is(err, other.kind) != (other.code == c.code) {
+				t.Errorf("%v: errors.Is is wrong for the kind %q", err, other.kind)
+			}
+		}
+	}
+}
