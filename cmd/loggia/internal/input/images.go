@@ -19,7 +19,8 @@ func AddImportFlags(cmd *cobra.Command, i *imagefile.Input) {
 	f := cmd.Flags()
 	f.BoolVar(&i.AsIs, "as-is", false, "do not unpack the file, and accept it even if it does not look like a complete disk")
 	f.StringVar(&i.Member, "member", "", "name of the disk in an archive that holds several")
-	f.Var(checksumFlag{&i.Checksum}, "checksum", "verify the file as downloaded: its SHA-256 or SHA-512, or a file that lists it, such as SHA256SUMS")
+	f.Var(checksumFlag{&i.Checksum}, "checksum",
+		"verify the file as downloaded: its SHA-256 or SHA-512, or a file that lists it, such as SHA256SUMS")
 }
 
 // AddFormatFlags adds the flags that say how a disk is written.

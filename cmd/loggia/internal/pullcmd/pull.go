@@ -56,14 +56,17 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		if asJSON && r.Out == imagefile.Stdio {
 			return clierr.Usagef("--json cannot be used with --output -: both write to standard output")
 		}
-		var known bool
-		if r.Direct, known = directModes[links]; !known {
+		direct, known := directModes[links]
+		if !known {
 			return clierr.Usagef("--links %q: must be auto, always or never", links)
 		}
 		if r.Deltas, err = parseDeltaMode(deltas, links, r.Seed != "" || follow.enabled); err != nil {
 			return err
 		}
-		r.Name, r.Stdout, r.FormatChosen = n, env.UI.Out, f.Changed("format")
+		r.Name = n
+		r.Direct = direct
+		r.Stdout = env.UI.Out
+		r.FormatChosen = f.Changed("format")
 		if err := r.Prepare(env.UI); err != nil {
 			return err
 		}
