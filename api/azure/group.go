@@ -9,6 +9,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
+	"loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -37,6 +38,7 @@ func (h *handler) groups() kind {
 			return showGroup(g), err
 		},
 		remove: func(r *request, w resource.Write) error {
+			w.OnlyEmpty = r.URL.Query().Get(v1.OnlyEmptyParam) == "true"
 			return h.o.Services.Resources.DeleteGroup(r.Context(), r.group(), w)
 		},
 	}

@@ -42,7 +42,14 @@ func principalPath(name string, more ...string) string {
 
 // CreatePrincipal creates a user, a group or a service principal.
 func (c *Client) CreatePrincipal(ctx context.Context, r v1.PrincipalRequest) (v1.Principal, error) {
-	return send[v1.Principal](ctx, c, post, "/v1/acl/principals", r)
+	return c.CreatePrincipalIf(ctx, r, Precondition{})
+}
+
+// CreatePrincipalIf is CreatePrincipal with a condition. With OnlyNew, the tenant must have no principal of the same
+// kind and name. The condition has no effect below cluster version 18.
+func (c *Client) CreatePrincipalIf(ctx context.Context, r v1.PrincipalRequest, when Precondition) (out v1.Principal, err error) {
+	err = c.do(ctx, call{method: post, path: "/v1/acl/principals", in: r, out: &out, header: when.header()})
+	return out, err
 }
 
 // PatchPrincipal changes the fields that the patch holds.

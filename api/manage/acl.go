@@ -26,7 +26,7 @@ type PrincipalService interface {
 	Principals(ctx context.Context, kind gallery.PrincipalKind) ([]resource.Principal, error)
 	// A principal is named by its object id, its client id or its user name.
 	Principal(ctx context.Context, name string) (resource.Principal, error)
-	CreatePrincipal(ctx context.Context, p gallery.Principal) (resource.Principal, error)
+	CreatePrincipal(ctx context.Context, p gallery.Principal, onlyNewName bool) (resource.Principal, error)
 	PatchPrincipal(ctx context.Context, name string, newName *string, disabled *bool) (resource.Principal, error)
 	DeletePrincipal(ctx context.Context, name string) error
 	// AddSecret also returns the secret's text, which it generates if text is empty.
@@ -224,7 +224,11 @@ func (h *Handler) CreatePrincipal(r *http.Request, in v1.PrincipalRequest) (v1.P
 	if in.Issuer != "" || in.Subject != "" {
 		p.External = &gallery.ExternalIdentity{Issuer: gallery.IssuerID(in.Issuer), Subject: in.Subject}
 	}
-	row, err := h.s.Identity.CreatePrincipal(r.Context(), p)
+	when, err := condition(r)
+	if err != nil {
+		return v1.Principal{}, err
+	}
+	row, err := h.s.Identity.CreatePrincipal(r.Context(), p, when.Absent)
 	return showPrincipal(row), err
 }
 

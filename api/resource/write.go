@@ -56,6 +56,8 @@ type Write struct {
 	Revoked string
 	// Purge makes the deletion of a version permanent, also under soft delete.
 	Purge bool
+	// OnlyEmpty makes the deletion of a resource group fail if the group contains a resource.
+	OnlyEmpty bool
 }
 
 // Change edits a private copy of a resource. A resource that does not exist yet has ETag 0.

@@ -6,6 +6,10 @@ const (
 	ResourceGroupParam = "resourceGroup" // default: any for an existing gallery, "default" for a new one
 )
 
+// OnlyEmptyParam, set to true, makes ARM's deletion of a resource group fail if the group contains a resource. It has
+// no effect below cluster version 18.
+const OnlyEmptyParam = "onlyEmpty"
+
 // GalleryPatch changes the fields that are present and keeps the others.
 type GalleryPatch struct {
 	Description *string            `json:"description,omitempty"`

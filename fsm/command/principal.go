@@ -37,6 +37,8 @@ var principalDefs = []Def{
 type PrincipalPut struct {
 	Principal gallery.Principal `cbor:"1,keyasint"`
 	If        Precondition      `cbor:"2,keyasint,omitzero"`
+	// OnlyNewName makes the command fail with ErrPrecondition if the tenant has a principal of this kind and name.
+	OnlyNewName bool `cbor:"3,keyasint,omitempty" since:"18"`
 }
 
 // PrincipalDelete removes a principal with its role assignments and the access tokens that it owns.

@@ -56,6 +56,8 @@ type GroupPut struct {
 type GroupDelete struct {
 	Ref gallery.GroupRef `cbor:"1,keyasint"`
 	If  Precondition     `cbor:"2,keyasint,omitzero"`
+	// OnlyEmpty makes the command fail with ErrInUse if the group contains a resource. Deployments do not count.
+	OnlyEmpty bool `cbor:"3,keyasint,omitempty" since:"18"`
 }
 
 // GroupSweep continues the deletion of a resource group. Only the leader proposes it. Its result is *GroupDeleted.

@@ -160,4 +160,6 @@ const (
 	RepeatedImports = 18 // a version records the file that it was imported from, and a failed import can be discarded
 
 	ArrivingRollbacks = 18 // retention keeps a channel's rollback target while it is on its way to a region
+
+	ParallelJobs = 18 // a resource group can be deleted only if it is empty, and a principal created only if its name is new
 )

@@ -98,6 +98,7 @@ func (h Handlers) identity() []Route {
 			Mode:    Write,
 			Action:  principalsType + "/write",
 			At:      authz.Root,
+			Params:  "ifNoneMatch",
 			Handler: jsonInOut(h.Manage.CreatePrincipal),
 		},
 		{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -74,23 +75,36 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 		return gallery.Issuer{}, err
 	}
 
-	old, err := s.issuer(ctx, name)
-	if first, repeated := s.firstResult(ctx, command.KindIssuerPut); err != nil && repeated { // it has renamed the issuer
-		return *first.(*gallery.Issuer), nil
+	found, err := s.issuer(ctx, name)
+	if first := firstResult[gallery.Issuer](ctx, s.o.State.View()); err != nil && first != nil { // it has renamed the issuer
+		return *first, nil
 	} else if err != nil {
 		return gallery.Issuer{}, err
 	}
 
-	row := *old
-	change(&row)
-	if err := cmp.Or(tokens.CheckIssuer(&row), row.Validate()); err != nil {
-		return gallery.Issuer{}, err
+	return update(ctx, s.core, target[gallery.Issuer]{
+		name: "issuer " + string(found.ID),
+		load: func(v *state.View) *gallery.Issuer { return v.Issuer(found.ID) },
+		meta: func(row *gallery.Issuer) (uint64, gallery.RegionName) { return row.ETag, "" },
+		command: func(v *state.View, row, old *gallery.Issuer, unchanged command.Precondition) (command.Command, error) {
+			err := checkIssuerChange(v, row, old, sameSubjects)
+			return &command.IssuerPut{Issuer: *row, If: unchanged}, err
+		},
+	}, resource.Write{MustExist: true}, func(row *gallery.Issuer) error {
+		change(row)
+		return nil
+	})
+}
+
+func checkIssuerChange(v *state.View, row, old *gallery.Issuer, sameSubjects bool) error {
+	if err := cmp.Or(tokens.CheckIssuer(row), row.Validate()); err != nil {
+		return err
 	}
 
-	switch users, groups := countPrincipals(s.o.State.View(), old); {
+	switch users, groups := countPrincipals(v, old); {
 	case sameSubjects:
 	case row.URL != old.URL && users+groups > 0:
-		return gallery.Issuer{}, &gallery.Error{
+		return &gallery.Error{
 			Kind:  gallery.ErrConflict,
 			Field: "url",
 			Message: "the users and groups of " +
@@ -98,7 +112,7 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 				"or else add another issuer",
 		}
 	case cmp.Or(row.UserClaim, "sub") != cmp.Or(old.UserClaim, "sub") && users > 0:
-		return gallery.Issuer{}, &gallery.Error{
+		return &gallery.Error{
 			Kind:  gallery.ErrConflict,
 			Field: "userClaim",
 			Message: "the users of " +
@@ -107,7 +121,7 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 		}
 	}
 
-	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{ETag: old.ETag}})
+	return nil
 }
 
 // mayControlPrincipals guards changes to an issuer that has principals: whoever sets its URL can log in as any of them.

@@ -15,7 +15,7 @@ var corp = gallery.Issuer{Name: "corp", URL: "https://login.example.org", Client
 func addExternalUser(t *testing.T, c *memservice.Cluster, subject, name, userName string) gallery.Principal {
 	t.Helper()
 	p, err := c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindUser, Name: name, UserName: userName,
-		External: &gallery.ExternalIdentity{Issuer: "corp", Subject: subject}})
+		External: &gallery.ExternalIdentity{Issuer: "corp", Subject: subject}}, false)
 	c.Must(nil, err)
 	return p.Principal
 }
@@ -107,7 +107,7 @@ func TestUserNameThatAnotherAccountUses(t *testing.T) {
 		if _, err := c.Identity.Principal(c.Operator, "alice"); !errors.Is(err, gallery.ErrNotFound) {
 			t.Errorf("%s: a name that the user controls selects it: %v", name, err)
 		}
-		c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindGroup, Name: "alice"}))
+		c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindGroup, Name: "alice"}, false))
 		if _, err := c.Identity.Principal(c.Operator, "alice"); err != nil {
 			t.Errorf("%s: a user blocks the name of a group: %v", name, err)
 		}

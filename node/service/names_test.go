@@ -29,7 +29,7 @@ func TestPrincipalsAndTenantsByName(t *testing.T) {
 	c := memservice.New(t)
 	other := c.AddTenant("other")
 	request := gallery.Principal{Kind: "ServicePrincipal", Name: "ci", Tenant: "Other"}
-	ci, err := c.Identity.CreatePrincipal(c.Operator, request)
+	ci, err := c.Identity.CreatePrincipal(c.Operator, request, false)
 	c.Must(nil, err)
 	if got, err := c.Identity.Principal(c.Operator, "CI"); err != nil || got.ID != ci.ID {
 		t.Errorf("got %+v, %v", got, err)
@@ -38,16 +38,16 @@ func TestPrincipalsAndTenantsByName(t *testing.T) {
 	if _, err := c.Identity.Principal(owner, "ci"); !errors.Is(err, gallery.ErrNotFound) {
 		t.Errorf("another tenant's principal: %v", err)
 	}
-	if _, err := c.Identity.CreatePrincipal(owner, request); !errors.Is(err, gallery.ErrNotFound) {
+	if _, err := c.Identity.CreatePrincipal(owner, request, false); !errors.Is(err, gallery.ErrNotFound) {
 		t.Errorf("another tenant: %v", err)
 	}
-	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "Group", Name: "ci"}))
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "Group", Name: "ci"}, false))
 	_, err = c.Roles.Assign(c.Operator, gallery.RoleAssignment{Principal: "ci", Role: "Owner", Scope: other.Scope()})
 	if !errors.Is(err, gallery.ErrConflict) {
 		t.Errorf("ambiguous principal: %v", err)
 	}
 	c.Must(c.Directory.CreateTenant(c.Operator, gallery.Tenant{Name: "other"}))
-	if _, err := c.Identity.CreatePrincipal(c.Operator, request); !errors.Is(err, gallery.ErrConflict) {
+	if _, err := c.Identity.CreatePrincipal(c.Operator, request, false); !errors.Is(err, gallery.ErrConflict) {
 		t.Errorf("ambiguous tenant: %v", err)
 	}
 }

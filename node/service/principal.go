@@ -18,6 +18,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/clientsecret"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/auth/tokens"
 )
 
@@ -58,7 +59,7 @@ func (s *Identity) Principal(ctx context.Context, name string) (resource.Princip
 	return withIssuerName(v, p), nil
 }
 
-func (s *Identity) CreatePrincipal(ctx context.Context, p gallery.Principal) (resource.Principal, error) {
+func (s *Identity) CreatePrincipal(ctx context.Context, p gallery.Principal, onlyNewName bool) (resource.Principal, error) {
 	tenant, err := s.tenant(ctx, string(p.Tenant))
 	if err != nil {
 		return resource.Principal{}, err
@@ -82,7 +83,27 @@ func (s *Identity) CreatePrincipal(ctx context.Context, p gallery.Principal) (re
 		}
 		p.External = &gallery.ExternalIdentity{Issuer: i.ID, Subject: x.Subject}
 	}
-	return s.putPrincipal(ctx, &command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}})
+	return s.putPrincipal(ctx, &command.PrincipalPut{
+		Principal:   p,
+		If:          command.Precondition{Absent: true},
+		OnlyNewName: onlyNewName && s.o.State.View().Cluster().Version >= feature.ParallelJobs,
+	})
+}
+
+func (s *Identity) updatePrincipal(ctx context.Context, id gallery.PrincipalID,
+	change resource.Change[gallery.Principal]) (resource.Principal, error) {
+	p, err := update(ctx, s.core, target[gallery.Principal]{
+		name: "principal " + string(id),
+		load: func(v *state.View) *gallery.Principal { return v.Principal(id) },
+		meta: func(row *gallery.Principal) (uint64, gallery.RegionName) { return row.ETag, "" },
+		command: func(_ *state.View, row, _ *gallery.Principal, unchanged command.Precondition) (command.Command, error) {
+			return &command.PrincipalPut{Principal: *row, If: unchanged}, nil
+		},
+	}, resource.Write{MustExist: true}, change)
+	if err != nil {
+		return resource.Principal{}, err
+	}
+	return withIssuerName(s.o.State.View(), &p), nil
 }
 
 // putPrincipal proposes a command whose result is a principal.
@@ -109,9 +130,10 @@ func (s *Identity) PatchPrincipal(ctx context.Context, name string, newName *str
 	case disabled != nil:
 		return s.putPrincipal(ctx, &command.PrincipalSetDisabled{ID: p.ID, Disabled: *disabled})
 	case newName != nil:
-		row := *p
-		row.Name = *newName
-		return s.putPrincipal(ctx, &command.PrincipalPut{Principal: row, If: command.Precondition{ETag: p.ETag}})
+		return s.updatePrincipal(ctx, p.ID, func(row *gallery.Principal) error {
+			row.Name = *newName
+			return nil
+		})
 	}
 	return withIssuerName(v, p), nil
 }
@@ -184,9 +206,10 @@ func (s *Identity) PutKey(ctx context.Context, name string, key gallery.PublicKe
 	if err := tokens.CheckKey(key.JWK); err != nil {
 		return resource.Principal{}, err
 	}
-	row := *p
-	row.Keys = append(without(p.Keys, key.ID), key)
-	return s.putPrincipal(ctx, &command.PrincipalPut{Principal: row, If: command.Precondition{ETag: p.ETag}})
+	return s.updatePrincipal(ctx, p.ID, func(row *gallery.Principal) error {
+		row.Keys = append(without(row.Keys, key.ID), key)
+		return nil
+	})
 }
 
 func (s *Identity) RemoveKey(ctx context.Context, name, key string) error {
@@ -197,12 +220,14 @@ func (s *Identity) RemoveKey(ctx context.Context, name, key string) error {
 	if err != nil {
 		return err
 	}
-	row := *p
-	row.Keys = without(p.Keys, key)
-	if len(row.Keys) == len(p.Keys) {
-		return notFound("remove key", key)
-	}
-	_, err = s.putPrincipal(ctx, &command.PrincipalPut{Principal: row, If: command.Precondition{ETag: p.ETag}})
+	_, err = s.updatePrincipal(ctx, p.ID, func(row *gallery.Principal) error {
+		kept := without(row.Keys, key)
+		if len(kept) == len(row.Keys) {
+			return notFound("remove key", key)
+		}
+		row.Keys = kept
+		return nil
+	})
 	return err
 }
 

@@ -28,10 +28,10 @@ func (a allVoters) Servers() (servers []service.Server, _ error) {
 func TestRepeatedDeletionSucceeds(t *testing.T) {
 	c := memservice.New(t)
 	image := c.AddImage()
-	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "p"}))
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "p"}, false))
 	c.Must(c.Feeds.CreateFeed(c.Operator, gallery.Feed{Name: "f", Gallery: image.Ref.GalleryRef}, true))
 	reader := gallery.RoleAssignment{Principal: "q", Role: "Reader", Scope: memservice.Subscription.Scope()}
-	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "q"}))
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "q"}, false))
 	c.Must(c.Roles.Assign(c.Operator, reader))
 	members := service.New(service.Options{State: c.Machine, Log: c, Keys: memservice.Idle{}, Cluster: allVoters{c: c}}).Cluster
 	for name, remove := range map[string]func(context.Context) error{

@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func (s *Resources) Groups(_ context.Context, sub gallery.SubscriptionID) ([]gallery.ResourceGroup, error) {
@@ -40,7 +41,8 @@ func (s *Resources) DeleteGroup(ctx context.Context, ref gallery.GroupRef, w res
 	if err := s.admitGroupPurges(ctx, ref); err != nil {
 		return err
 	}
-	_, err := s.submit(ctx, w, &command.GroupDelete{Ref: ref, If: precondition(w)})
+	onlyEmpty := w.OnlyEmpty && s.o.State.View().Cluster().Version >= feature.ParallelJobs
+	_, err := s.submit(ctx, w, &command.GroupDelete{Ref: ref, If: precondition(w), OnlyEmpty: onlyEmpty})
 	return err
 }
 

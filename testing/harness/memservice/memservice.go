@@ -175,7 +175,7 @@ func (c *Cluster) AddTenant(name string) gallery.SubscriptionID {
 // As returns a request of a new service principal with one role. An empty tenant is the default one.
 func (c *Cluster) As(tenant, role, scope string) context.Context {
 	c.t.Helper()
-	p, err := c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "ServicePrincipal", Name: role, Tenant: gallery.TenantID(tenant)})
+	p, err := c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "ServicePrincipal", Name: role, Tenant: gallery.TenantID(tenant)}, false)
 	c.Must(nil, err)
 	c.Must(c.Roles.Assign(c.Operator, gallery.RoleAssignment{Principal: p.ID, Role: gallery.RoleID(role), Scope: scope}))
 	return c.requestOf(authn.Principal{ID: p.ID, Tenant: p.Tenant, Name: p.Name})

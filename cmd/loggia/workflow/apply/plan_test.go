@@ -296,7 +296,7 @@ func TestConcurrentChangeAndInterruption(t *testing.T) {
 func TestCallersWithFewRights(t *testing.T) {
 	c := newCluster(t)
 	sub := c.AddTenant("research")
-	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "ServicePrincipal", Name: "ci", Tenant: "research"}))
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "ServicePrincipal", Name: "ci", Tenant: "research"}, false))
 	owner := c.connect(c.As("research", "Owner", sub.Scope()), "research")
 	owner.apply(prod("assignments: {ci: [Reader]}, feeds: {f: }, images: {debian: {retention: {keep: 2}}}"), true)
 	owner.refuses("principals: {new: }", false, "cannot be compared with the stored principals: you may not read them")

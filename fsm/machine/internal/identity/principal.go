@@ -22,6 +22,10 @@ func principalPut(e *apply.Entry, c *command.PrincipalPut) (*gallery.Principal, 
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
+	namesake := func(p *gallery.Principal) bool { return p.Kind == row.Kind && strings.EqualFold(p.Name, row.Name) }
+	if c.OnlyNewName && slices.ContainsFunc(e.View.Principals(row.Tenant), namesake) {
+		return nil, apply.Fail(gallery.ErrPrecondition, row.Name, "a principal of this name already exists")
+	}
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
 			return nil, apply.WithResource(err, name)

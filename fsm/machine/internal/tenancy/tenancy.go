@@ -201,6 +201,9 @@ func groupDelete(e *apply.Entry, c *command.GroupDelete) (*command.GroupDeleted,
 	if err := apply.CheckPrecondition(c.If, c.Ref.String(), old.ETag); err != nil {
 		return nil, err
 	}
+	if c.OnlyEmpty && len(e.GalleriesOfGroup(c.Ref))+len(e.Snapshots(c.Ref))+len(e.EncryptionSetsOfGroup(c.Ref)) > 0 {
+		return nil, apply.Fail(gallery.ErrInUse, c.Ref.String(), "the resource group is not empty, so it was not deleted")
+	}
 	if err := galleries.CheckGroupDeletable(e.Tx, c.Ref); err != nil {
 		return nil, err
 	}
