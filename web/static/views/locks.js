@@ -42,7 +42,7 @@ function add(scope) {
     ],
     command: ({ name, level, notes }) =>
       cli('lock', 'create', name || 'NAME', scopeName(scope), '--level', level, notes && '--notes', notes),
-    run: ({ name, ...properties }) => arm(`${scope}/providers/${TYPE}/${name}`, { method: 'PUT', body: { properties } }),
+    run: ({ name, ...properties }) => arm(`${scope}/providers/${TYPE}/${name}`, { method: 'PUT', onlyNew: true, body: { properties } }),
   });
 }
 

@@ -22,6 +22,10 @@ const TONES = { checking: 'info', importing: 'info', current: 'ok', failing: 'ba
 /** @param {string} gallery @param {string} image */
 const mirrorPath = (gallery, image) => `${resourcePath(gallery, image)}/mirror`;
 
+/** A mirror has no etag, so an edit compares these. @param {Mirror} mirror */
+const settingsOf = ({ url, checksums, member, intervalSeconds, location, keyring }) =>
+  JSON.stringify([url, checksums, member, intervalSeconds, location, keyring]);
+
 /** A query often holds a signature or a token. @param {string} url */
 const withoutQuery = (url) => url.replace(/\?.*/, '?REDACTED');
 
@@ -111,6 +115,9 @@ function edit(gallery, images, mirror) {
     },
     run: async (values) => {
       const { image, name, url, checksums, member, interval, keyring, removeKeyring } = values;
+      if (mirror && settingsOf(await v1(mirrorPath(gallery, mirror.image))) !== settingsOf(mirror)) {
+        throw new ApiError(412, 'The mirror has other settings now.');
+      }
       if (image === NEW_IMAGE && !created.has(name)) created.set(name, await putImage(gallery, values));
       const body = { url, checksums, member, ...(removeKeyring ? { removeKeyring: true } : { keyring: keyring?.trim() ? keyring : undefined }),
         intervalSeconds: parsePeriod(interval), location: mirror?.location };

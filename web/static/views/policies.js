@@ -11,8 +11,10 @@ import { retentionCard, retentionNotice } from './retention.js';
 
 /** @param {string} gallery @param {string} name @returns {Promise<View>} */
 export default async function policies(gallery, name) {
-  /** @type {[VersionPage, Definition]} */
-  const [{ retention, retentionBlocked }, image] = await Promise.all([list('versions', { gallery, image: name }), v1(resourcePath(gallery, name))]);
+  /** The etag covers the policy, so the definition is read first. @type {Definition} */
+  const image = await v1(resourcePath(gallery, name));
+  /** @type {VersionPage} */
+  const { retention, retentionBlocked } = await list('versions', { gallery, image: name });
   const can = await permissions(image.id);
   return {
     title: `Policies of ${gallery}/${name}`,

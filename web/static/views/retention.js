@@ -59,7 +59,7 @@ function edit(image, { keep, maxVersions, maxAgeSeconds, keepUsedSeconds }) {
     command: (values) => cli('retention', 'set', `${image.gallery}/${image.name}`, `--keep=${values.keep || 0}`,
       `--max-versions=${values.maxVersions || 0}`, `--max-age=${values.maxAge || 0}`, `--keep-used=${values.keepUsed || 0}`),
     preview: async (values) => preview(await v1(`${retentionPath(image)}/preview`, { method: 'POST', body: policyOf(values) })),
-    run: (values) => v1(retentionPath(image), { method: 'PUT', body: policyOf(values) }),
+    run: (values) => v1(retentionPath(image), { method: 'PUT', etag: image.etag, body: policyOf(values) }),
   });
 }
 
