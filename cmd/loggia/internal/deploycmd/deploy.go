@@ -212,7 +212,11 @@ func createGroupForDeployment(ctx context.Context, conn *connection.Settings, cl
 			Path:       id,
 			APIVersion: arm.ResourcesAPIVersion,
 			Body:       arm.ResourceGroup{Location: cmp.Or(cl.AwayFrom(), me.Region)},
+			If:         client.Precondition{OnlyNew: true},
 		}, nil)
+	}
+	if errors.Is(err, gallery.ErrPrecondition) { // another job has created it
+		return nil
 	}
 	return err
 }

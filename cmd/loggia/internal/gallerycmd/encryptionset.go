@@ -16,6 +16,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/conditional"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -148,22 +149,35 @@ Add the new version first: append a line to the region's key file, or rotate the
 	key := cmd.Flags().String("key", "", "switch to the key with this name")
 	auto := cmd.Flags().Bool("auto-rotate", false, "turn automatic rewrapping on or off (default: unchanged)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		set, err := env.Conn.Scope.GetEncryptionSet(cmd.Context(), cl, args[0])
+		ctx := cmd.Context()
+		found, err := env.Conn.Scope.GetEncryptionSet(ctx, cl, args[0])
 		if err != nil {
 			return err
 		}
-		patch := arm.EncryptionSet{Properties: set.Properties}
-		if err := patch.SetKey(cmp.Or(*key, gallery.KeyName(set.Properties.ActiveKey.URL))); err != nil {
+		err = conditional.Retry(func() error {
+			request := client.ARMRequest{Path: found.ID, APIVersion: arm.EncryptionSetAPIVersion}
+			var set arm.EncryptionSet
+			stored, err := cl.ARM(ctx, request, &set)
+			if err != nil {
+				return err
+			}
+			patch := arm.EncryptionSet{Properties: set.Properties}
+			if err := patch.SetKey(cmp.Or(*key, gallery.KeyName(set.Properties.ActiveKey.URL))); err != nil {
+				return err
+			}
+			if cmd.Flags().Changed("auto-rotate") {
+				patch.Properties.AutoRotate = *auto
+			}
+			request.Method = http.MethodPatch
+			request.Body = patch
+			request.If.IfMatch = stored.ETag
+			_, err = cl.ARM(ctx, request, nil)
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		if cmd.Flags().Changed("auto-rotate") {
-			patch.Properties.AutoRotate = *auto
-		}
-		request := client.ARMRequest{Method: http.MethodPatch, Path: set.ID, APIVersion: arm.EncryptionSetAPIVersion, Body: patch}
-		if _, err := cl.ARM(cmd.Context(), request, nil); err != nil {
-			return err
-		}
-		return waitForKeys(cmd.Context(), env, cl, set.ID)
+		return waitForKeys(ctx, env, cl, found.ID)
 	})
 	return cmd
 }

@@ -13,6 +13,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/conditional"
 	"loggia/cmd/loggia/workflow/connection"
 	"loggia/gallery"
 	"loggia/internal/printable"
@@ -81,25 +82,30 @@ func lockCreate(env *cli.Env) *cobra.Command {
 			return err
 		}
 
-		body := struct {
-			Properties map[string]any `json:"properties"`
-		}{map[string]any{"level": *level}}
-		stored, err := cl.ARM(cmd.Context(), request, &body)
-		if err != nil && !errors.Is(err, gallery.ErrNotFound) {
-			return err
-		}
-
-		for flag, value := range map[string]string{"level": *level, "notes": *notes} {
-			if cmd.Flags().Changed(flag) {
-				body.Properties[flag] = value
-			}
-		}
-
-		request.Method = http.MethodPut
-		request.Body = body
-		request.If.IfMatch = stored.ETag
 		var lock arm.ManagementLock
-		if _, err := cl.ARM(cmd.Context(), request, &lock); err != nil {
+		err = conditional.Retry(func() error {
+			body := struct {
+				Properties map[string]any `json:"properties"`
+			}{map[string]any{"level": *level}}
+			stored, err := cl.ARM(cmd.Context(), request, &body)
+			missing := errors.Is(err, gallery.ErrNotFound)
+			if err != nil && !missing {
+				return err
+			}
+			for flag, value := range map[string]string{"level": *level, "notes": *notes} {
+				if cmd.Flags().Changed(flag) {
+					body.Properties[flag] = value
+				}
+			}
+
+			put := request
+			put.Method = http.MethodPut
+			put.Body = body
+			put.If = client.Precondition{IfMatch: stored.ETag, OnlyNew: missing}
+			_, err = cl.ARM(cmd.Context(), put, &lock)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		return env.UI.Print(lock, lockTable(lock))

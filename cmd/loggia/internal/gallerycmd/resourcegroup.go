@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -162,7 +163,11 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 			return err
 		}
 
-		started, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodDelete, Path: id, APIVersion: arm.ResourcesAPIVersion}, nil)
+		group.Method = http.MethodDelete
+		if !*recursive { // another job may have put something into it since it was listed
+			group.Query = url.Values{v1.OnlyEmptyParam: {"true"}}
+		}
+		started, err := cl.ARM(ctx, group, nil)
 		if err != nil {
 			return err
 		}

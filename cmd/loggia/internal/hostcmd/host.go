@@ -17,6 +17,7 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/conditional"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )
@@ -98,22 +99,13 @@ func update(env *cli.Env) *cobra.Command {
 			return clierr.Usagef("nothing to change; pass --scope, --label, --remove-label or --agent-address")
 		}
 
-		host, err := cl.Host(cmd.Context(), args[0])
-		if err != nil {
-			return err
-		}
-
-		labels := map[string]string{}
-		maps.Copy(labels, host.Labels)
 		for _, key := range *dropped {
 			if strings.Contains(key, "=") {
 				return clierr.Usagef("--remove-label: %q: must be a key without a value", key)
 			}
-			delete(labels, key)
 		}
-		maps.Copy(labels, added)
 
-		change := v1.HostPatch{Labels: &labels}
+		var change v1.HostPatch
 		if f.Changed("scope") {
 			change.Scope = scope
 		}
@@ -125,7 +117,23 @@ func update(env *cli.Env) *cobra.Command {
 			change.Addresses = new(append([]string{}, addresses...)) // null would change nothing
 		}
 
-		if host, err = cl.PatchHost(cmd.Context(), args[0], change, client.Precondition{IfMatch: host.ETag}); err != nil {
+		var host v1.Host
+		err = conditional.Retry(func() error {
+			current, err := cl.Host(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			labels := map[string]string{}
+			maps.Copy(labels, current.Labels)
+			for _, key := range *dropped {
+				delete(labels, key)
+			}
+			maps.Copy(labels, added)
+			change.Labels = &labels
+			host, err = cl.PatchHost(cmd.Context(), args[0], change, client.Precondition{IfMatch: current.ETag})
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		return env.UI.Print(host, details(host))

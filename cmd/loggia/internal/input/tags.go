@@ -1,16 +1,13 @@
 package input
 
 import (
-	"errors"
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
-	"loggia/gallery"
+	"loggia/cmd/loggia/workflow/conditional"
 )
-
-// maxTagAttempts bounds the retries when other writers keep changing the resource.
-const maxTagAttempts = 20
 
 // TagChange is a change of tags. The zero value changes nothing. Keys match in any case, as in ARM.
 type TagChange struct {
@@ -45,16 +42,15 @@ func (e TagChange) Write(ifMatch string, read func() (tags map[string]string, et
 	case len(e.Add)+len(e.Remove) == 0:
 		return write(nil, ifMatch)
 	}
-	for attempt := 1; ; attempt++ {
+	update := func(condition string) error {
 		current, etag, err := read()
 		if err != nil {
 			return err
 		}
-		if ifMatch != "" && ifMatch != "*" {
-			return write(new(e.Apply(current)), ifMatch)
-		}
-		if err := write(new(e.Apply(current)), etag); !errors.Is(err, gallery.ErrPrecondition) || attempt == maxTagAttempts {
-			return err
-		}
+		return write(new(e.Apply(current)), cmp.Or(condition, etag))
 	}
+	if ifMatch != "" && ifMatch != "*" {
+		return update(ifMatch)
+	}
+	return conditional.Retry(func() error { return update("") })
 }

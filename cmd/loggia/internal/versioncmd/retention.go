@@ -1,6 +1,7 @@
 package versioncmd
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/conditional"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
@@ -78,37 +80,67 @@ Name an application as GALLERY/@APP.`,
 			return clierr.Usagef("--max-age %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*maxAge))
 		}
 
+		edit := func(policy v1.RetentionPolicy) v1.RetentionPolicy {
+			if f.Changed("keep") {
+				policy.Keep = *keep
+			}
+			if f.Changed("max-versions") {
+				policy.MaxVersions = *maxVersions
+			}
+			if f.Changed("max-age") {
+				policy.MaxAgeSeconds = int64(*maxAge / time.Second)
+			}
+			if f.Changed("keep-used") {
+				policy.KeepUsedSeconds = int64(*keepUsed / time.Second)
+			}
+			return policy
+		}
+		if !*dryRun {
+			retention, err := updateRetention(env.UI, cmd, cl, n, edit)
+			return printRetention(env.UI, retention, err)
+		}
+
 		current, err := cl.Retention(cmd.Context(), n[0], n[1])
 		if err != nil {
 			return err
 		}
-		policy := current.Policy
-		if f.Changed("keep") {
-			policy.Keep = *keep
-		}
-		if f.Changed("max-versions") {
-			policy.MaxVersions = *maxVersions
-		}
-		if f.Changed("max-age") {
-			policy.MaxAgeSeconds = int64(*maxAge / time.Second)
-		}
-		if f.Changed("keep-used") {
-			policy.KeepUsedSeconds = int64(*keepUsed / time.Second)
-		}
-
-		if *dryRun {
-			fmt.Fprintln(env.UI.Err, output.DryRunNotice)
-			retention, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], policy)
-			return printRetention(env.UI, retention, err)
-		}
-
-		if err := confirmRetention(env.UI, cmd, cl, n, policy); err != nil {
-			return err
-		}
-		retention, err := cl.PutRetention(cmd.Context(), n[0], n[1], policy)
+		fmt.Fprintln(env.UI.Err, output.DryRunNotice)
+		retention, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], edit(current.Policy))
 		return printRetention(env.UI, retention, err)
 	})
 	return cmd
+}
+
+// updateRetention stores an edited policy without losing the rules that others set meanwhile. The definition's etag
+// covers the policy, so it is read first.
+func updateRetention(ui *output.Printer, cmd *cobra.Command, cl *client.Client, n []string,
+	edit func(v1.RetentionPolicy) v1.RetentionPolicy) (stored v1.Retention, err error) {
+	ctx := cmd.Context()
+	var confirmed *v1.RetentionPolicy
+	err = conditional.Retry(func() error {
+		definition, err := cl.Image(ctx, n[0], n[1])
+		if err != nil && !errors.Is(err, gallery.ErrForbidden) {
+			return err
+		}
+		current, err := cl.Retention(ctx, n[0], n[1])
+		if err != nil {
+			return err
+		}
+		if definition.ETag == "" {
+			ui.Warnf("you may not read the definition %s/%s, so a rule that someone sets at this moment can be lost",
+				n[0], n[1])
+		}
+		policy := edit(current.Policy)
+		if confirmed == nil || *confirmed != policy {
+			if err := confirmRetention(ui, cmd, cl, n, policy); err != nil {
+				return err
+			}
+			confirmed = &policy
+		}
+		stored, err = cl.PutRetentionIf(ctx, n[0], n[1], policy, client.Precondition{IfMatch: definition.ETag})
+		return err
+	})
+	return stored, err
 }
 
 // confirmRetention asks before a policy that deletes existing versions is stored.

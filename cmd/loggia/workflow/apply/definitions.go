@@ -391,7 +391,7 @@ func ifChanged[T any](c *Change, key string, value T) *T {
 // remove checks again, because the cluster would purge soft-deleted versions with their definition.
 func (*DefinitionSettings) remove(ctx context.Context, s *session, at address, old stored) error {
 	if reason, err := s.reasonToKeep(ctx, at.scope); reason != "" || err != nil {
-		return cmp.Or(err, error(gallery.ErrPrecondition))
+		return cmp.Or(err, errOutdated)
 	}
 	return s.Client.DeleteImage(ctx, at.gallery, at.definition, old.unchanged())
 }

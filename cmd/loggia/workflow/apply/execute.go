@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"loggia/cmd/loggia/workflow/conditional"
 	"loggia/gallery"
 )
 
@@ -28,7 +29,7 @@ func (p *Plan) Execute(ctx context.Context) error {
 }
 
 func (s *session) run(ctx context.Context, st step) error {
-	err := s.write(ctx, st.write)
+	err := conditional.Retry(func() error { return s.write(ctx, st.write) })
 	st.of.Done = err == nil && st.last
 	st.of.Outputs = st.write.Outputs
 	if err != nil {
@@ -52,7 +53,10 @@ func (s *session) write(ctx context.Context, c *Change) error {
 	case c.Action == Delete && now.settings == nil:
 		return nil
 	case (c.old == nil) != (now.settings == nil), c.old != nil && len(compare(c.old, now.settings)) > 0:
-		return gallery.ErrPrecondition
+		if c.isDoneIn(now) {
+			return nil
+		}
+		return errOutdated
 	}
 	if c.Action == Delete {
 		return ignoreNotFound(c.settings.(remover).remove(ctx, s, c.address, now))
@@ -60,8 +64,23 @@ func (s *session) write(ctx context.Context, c *Change) error {
 	return c.settings.put(ctx, s, c, now)
 }
 
+// isDoneIn reports whether someone else has made the same change. A new principal does not count, because it would get
+// the roles that the plan has for the one that this run creates.
+func (c *Change) isDoneIn(now stored) bool {
+	if c.Action == Delete || now.settings == nil || c.kind == kindPrincipal && c.Action == Create {
+		return false
+	}
+	if c.old == nil {
+		keepOmitted(c.settings, now.settings)
+	}
+	return len(compare(now.settings, c.settings)) == 0
+}
+
+// errOutdated means that a resource is no longer as the plan saw it. Unlike a new etag, that is not retried.
+var errOutdated = errors.New("the plan is outdated")
+
 func explain(err error) error {
-	if errors.Is(err, gallery.ErrPrecondition) && !errors.Is(err, gallery.ErrUnknownOutcome) {
+	if errors.Is(err, errOutdated) || errors.Is(err, gallery.ErrPrecondition) && !errors.Is(err, gallery.ErrUnknownOutcome) {
 		return refusef(gallery.ErrPrecondition, "", "someone changed it after the plan was made; run the command again")
 	}
 	return err

@@ -77,7 +77,7 @@ func (*Feed) get(ctx context.Context, s *session, at address) (stored, error) {
 	case err != nil:
 		return stored{}, ignoreNotFound(err)
 	case f.Subscription != s.subscription.ID || !strings.EqualFold(f.Gallery, at.gallery):
-		return stored{}, gallery.ErrPrecondition
+		return stored{}, errOutdated
 	}
 	return stored{settings: feedSettings(f)}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 
+	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
@@ -139,7 +140,9 @@ func (p *PrincipalSettings) put(ctx context.Context, s *session, c *Change, _ st
 		if p.Kind == string(gallery.KindUser) {
 			request.UserName = c.principal
 		}
-		made, err := s.Client.CreatePrincipal(ctx, request)
+		// The cluster keeps user names and external identities unique by itself.
+		onlyNew := client.Precondition{OnlyNew: request.UserName == "" && request.Issuer == ""}
+		made, err := s.Client.CreatePrincipalIf(ctx, request, onlyNew)
 		if err != nil {
 			return err
 		}
