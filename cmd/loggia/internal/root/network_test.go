@@ -72,6 +72,9 @@ func TestEveryCommandOnABadNetwork(t *testing.T) {
 				}
 				w.reset(t)
 				undisturbed := w.run(t, args, htmlPage, math.MaxInt)
+				if undisturbed.blockedChange && readOnly.MatchString(path) {
+					t.Errorf("loggia %s writes, so it must not be in readOnly", args)
+				}
 				if last = undisturbed.err; undisturbed.requests > 0 {
 					walked++
 					w.disturb(t, args, undisturbed.requests)
@@ -132,7 +135,7 @@ func newWalk(t *testing.T) *walk {
 	isolateUser(t)
 	interrupt.SurviveBrokenPipes() // its goroutine must not start in a bubble
 	data := t.TempDir()
-	cluster := startCluster(t, data)
+	cluster := startCluster(t, data, dev.Options{Regions: "west"})
 	work := filepath.Join(data, "west", "work") // next to the store
 	if err := os.Mkdir(work, 0o700); err != nil {
 		t.Fatal(err)
@@ -173,21 +176,13 @@ func newWalk(t *testing.T) *walk {
 	return w
 }
 
-func startCluster(t *testing.T, data string) dev.Cluster {
+func startCluster(t *testing.T, data string, options dev.Options) dev.Cluster {
 	memoryLimit := debug.SetMemoryLimit(-1)
 	ctx, stop := context.WithCancel(context.Background())
-	options := dev.Options{
-		Regions:  "west",
-		Zones:    1,
-		Data:     data,
-		Log:      io.Discard,
-		LogLevel: "error",
-		GCPeriod: time.Hour,
-		GCGrace:  time.Hour,
-
-		ScrubPeriod:   time.Hour,
-		ScrubInterval: time.Hour,
-	}
+	options.Zones, options.Data = 1, data
+	options.Log, options.LogLevel = io.Discard, "error"
+	options.GCPeriod, options.GCGrace = time.Hour, time.Hour
+	options.ScrubPeriod, options.ScrubInterval = time.Hour, time.Hour
 	ready, ended := make(chan dev.Cluster), make(chan error, 1)
 	go func() {
 		ended <- dev.Run(ctx, options, func(c dev.Cluster) error {

@@ -84,6 +84,10 @@ func (u upstream) call(r *http.Request, body []byte) response {
 // harmless matches the requests other than GET that leave the cluster as the next command expects it.
 var harmless = regexp.MustCompile(`^/v1/uploads|/(frames|links|estimate|preview|verify|backup|token)$`)
 
+func isChange(r *http.Request) bool {
+	return r.Method != http.MethodGet && !harmless.MatchString(r.URL.Path)
+}
+
 // relay stands between one command and the node. It passes on some requests, and applies its fault to all later ones.
 // It never passes on a change, so all commands can share one cluster.
 type relay struct {
@@ -110,8 +114,7 @@ func (y *relay) decide(isChange bool) bool {
 
 func (y *relay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	isChange := r.Method != http.MethodGet && !harmless.MatchString(r.URL.Path)
-	faulted := y.decide(isChange)
+	faulted := y.decide(isChange(r))
 	if !faulted && r.URL.Path == "/v1/events" { // a stream that never ends would stop the clock, and the client can poll
 		http.NotFound(w, r)
 		return
