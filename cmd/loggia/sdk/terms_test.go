@@ -34,7 +34,7 @@ var otherFlags = map[string]string{
 	"--account": "import only", "--exec": "pull --follow only", "--exec-timeout": "pull --follow only",
 	"--key": "cosign, and encryption-set only", "--scope": "commands that take a scope only",
 	"--bundle": "cosign", "--new-bundle-format": "cosign", "--long": "zstd", "--restore-image": "ntfsclone",
-	"--export-format": "rbd", "--vfs-cache-mode": "rclone", "--relocate": "sfdisk",
+	"--export": "gpg", "--export-format": "rbd", "--vfs-cache-mode": "rclone", "--relocate": "sfdisk",
 }
 
 // literals returns the text of the string expressions in a package and in all that it imports from this module.
