@@ -101,7 +101,9 @@ func (n *Node) newParts() (_ *parts, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if n.web, err = importer.NewWeb(n.config.Imports, n.defaultSubscription, n.world.Network.Dial); err != nil {
+	n.diskCache = n.newDiskCache()
+	n.web, err = importer.NewWeb(n.config.Imports, n.defaultSubscription, n.world.Network.Dial, n.diskCache.Space())
+	if err != nil {
 		return nil, err
 	}
 	n.life.onStop("imports", func(context.Context) error { return n.web.Close() })

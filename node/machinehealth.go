@@ -61,7 +61,7 @@ func (h machineHealth) report(ctx context.Context) error {
 	n := h.node
 	var health gallery.NodeHealth
 	for backoff.Sleep(ctx, healthInterval) == nil {
-		if space, err := hostfs.SpaceOf(n.config.Data); err == nil {
+		if space, err := n.diskCache.Space().Available(n.config.Data); err == nil {
 			before := health.LowDisk
 			health.LowDisk = lowDisk(space, before)
 			if health.LowDisk != before && health.LowDisk.Total > 0 {

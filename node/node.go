@@ -36,6 +36,7 @@ import (
 	"loggia/node/activity"
 	"loggia/node/config"
 	"loggia/node/controller/importer"
+	"loggia/node/data/diskcache"
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/debug"
@@ -92,8 +93,9 @@ type Node struct {
 	monitor   *health.Monitor
 	stores    *stores.Manager
 	reader    *download.Reader
-	web       *importer.Web // fetches imports and mirrors
-	version   string        // of the binary
+	diskCache *diskcache.Cache // nil if it is turned off
+	web       *importer.Web    // fetches imports and mirrors
+	version   string           // of the binary
 
 	dialedBy     atomic.Pointer[net.Addr] // the first node that connected
 	soleWriterAt uint64                   // see soleWriterIndex

@@ -172,7 +172,7 @@ type servingSettings struct {
 }
 
 func (s servingSettings) Serving() peer.Serving {
-	out := peer.Serving{CacheBytes: max(s.n.limits.ReadCache, int64(s.n.config.DiskCache.Size))}
+	out := peer.Serving{CacheBytes: max(s.n.limits.ReadCache, s.n.diskCache.UsableSize())}
 	for _, store := range s.n.machine.View().Stores(s.n.id.Region) {
 		if s.stores.MayPresign(store.ID, true) {
 			out.Direct = append(out.Direct, store.ID)

@@ -28,7 +28,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			n.progress,
 			diskSpeed{n},
 			openFiles{n},
-			diskCacheHealth{n, p.region.cache},
+			diskCacheHealth{n},
 			&n.files,
 			&n.dispute,
 			heldState{n},

@@ -21,7 +21,6 @@ import (
 	"loggia/node/controller/scrub"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/deltas"
-	"loggia/node/data/diskcache"
 	"loggia/node/data/download"
 	"loggia/node/data/keyring"
 	"loggia/node/data/pages"
@@ -53,7 +52,6 @@ type regional struct {
 	finder  *replication.Finder
 
 	uploads *upload.Uploads
-	cache   *diskcache.Cache
 	reader  *download.Reader
 	pages   *pages.Store
 
@@ -115,7 +113,7 @@ func (r *regional) loops() map[string]func(context.Context) error {
 		"steering":        r.limiter.Run,
 		"idle uploads":    r.uploads.WatchIdle,
 		"page uploads":    r.pages.Run,
-		"disk cache":      r.cache.Run,
+		"disk cache":      r.n.diskCache.Run,
 		"catalogs":        r.catalogs.Run,
 		"collection":      r.collector.Run,
 		"checks":          r.checker.Run,
@@ -153,6 +151,7 @@ func (r *regional) buildStores() error {
 		Damage:       r.damage,
 		Keys:         r.keys,
 		Cache:        cache,
+		Space:        n.diskCache.Space(),
 		AlwaysRuns:   n.world.IndexRuns,
 		SplitCommits: n.world.SplitCommits,
 		State:        n.machine,
@@ -186,6 +185,7 @@ func (r *regional) buildStores() error {
 		Dial:         n.world.Store,
 		Connect:      n.world.Network.Dial,
 		Budget:       n.world.budget,
+		Space:        n.diskCache.Space(),
 		Metrics:      storeMetrics,
 		Log:          n.logger("stores"),
 	})
@@ -263,7 +263,6 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 		Log:      n.logger("uploads"),
 	})
 
-	r.cache = n.newDiskCache()
 	r.reader = download.New(download.Options{
 		Region:    n.id.Region,
 		State:     n.machine,
@@ -278,12 +277,13 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 		Deltas:    r.deltas,
 		Serve:     r.serving,
 		Limits:    n.limits,
-		DiskCache: r.cache,
+		DiskCache: n.diskCache,
 	})
 	n.life.onStop("downloads", r.reader.Close)
 
 	r.pages = &pages.Store{
 		Dir:    n.dir.Pages(),
+		Space:  n.diskCache.Space(),
 		Self:   n.id.Node,
 		Region: n.id.Region,
 		State:  n.machine,
@@ -410,6 +410,7 @@ func (r *regional) buildImports() {
 		Spare:   n.spare,
 		Workers: n.limits.ImportWorkers,
 		Zstd:    r.memory.decoder,
+		Space:   n.diskCache.Space(),
 		TempDir: n.dir.Temp(),
 		Log:     n.logger("imports"),
 	})

@@ -72,6 +72,11 @@ func Open(ctx context.Context, dir string, limit int64) (*Cache, error) {
 // At is Open without touching the disk. The first Put creates or shrinks the directory.
 func At(dir string, limit int64) *Cache { return &Cache{dir: dir, limit: limit} }
 
+// Discard deletes the chunks of a cache that is no longer used. It leaves other files in dir alone.
+func Discard(dir string) error {
+	return errors.Join(os.RemoveAll(filepath.Join(dir, "chunks")), ignoreMissing(os.Remove(filepath.Join(dir, "usage"))))
+}
+
 // footprint estimates the disk space of a file.
 func footprint(length int64) int64 { return (length + blockSize - 1) / blockSize * blockSize }
 
@@ -199,10 +204,9 @@ func (c *Cache) Put(ctx context.Context, chunks []Chunk) error {
 // reserve adds the needed bytes to the usage file, and first evicts chunks if they would not fit. It runs before the
 // chunks are written, so a crash can only overstate the usage. The next eviction scan corrects the count.
 func (c *Cache) reserve(usage *os.File, needed int64) error {
-	var record [2]int64 // the count and its complement
-	err := binary.Read(usage, binary.BigEndian, &record)
-	used := record[0]
-	if err != nil || used != ^record[1] || used < 0 || used > c.limit-needed {
+	used, valid := readUsage(usage)
+	if !valid || used > c.limit-needed {
+		var err error
 		if time.Now().Before(c.fullUntil) {
 			return ErrFull
 		}
@@ -215,6 +219,25 @@ func (c *Cache) reserve(usage *os.File, needed int64) error {
 		}
 	}
 	return writeUsage(usage, used+needed)
+}
+
+// Used returns an upper bound of the bytes in use, or 0 if the count is lost. It does not wait for writers.
+func (c *Cache) Used() int64 {
+	usage, err := os.Open(filepath.Join(c.dir, "usage"))
+	if err != nil {
+		return 0
+	}
+	defer usage.Close()
+	used, _ := readUsage(usage)
+	return used
+}
+
+func readUsage(usage *os.File) (used int64, valid bool) {
+	var record [2]int64 // the count and its complement
+	if err := binary.Read(usage, binary.BigEndian, &record); err != nil || record[0] != ^record[1] || record[0] < 0 {
+		return 0, false
+	}
+	return record[0], true
 }
 
 func writeUsage(usage *os.File, used int64) error {

@@ -34,7 +34,7 @@ const (
 type Blocks struct {
 	ctx      context.Context
 	size     int64
-	dir      string
+	scratch  Scratch
 	progress Progress
 	fetch    func(b []byte, off int64) error
 
@@ -61,12 +61,12 @@ type block struct {
 
 // NewBlocks returns a reader for a file of the given size, usable until ctx ends. fetch must fill b from offset off,
 // always from the same version of the file. It marks permanent errors with Final. If the file must be downloaded, it is
-// stored in dir, and progress (if non-nil) receives the byte count.
-func NewBlocks(ctx context.Context, size int64, dir string, progress Progress, fetch func(b []byte, off int64) error) *Blocks {
+// stored in scratch, and progress (if non-nil) receives the byte count.
+func NewBlocks(ctx context.Context, size int64, scratch Scratch, progress Progress, fetch func(b []byte, off int64) error) *Blocks {
 	if progress == nil {
 		progress = func(int64, int64) {}
 	}
-	return &Blocks{ctx: ctx, size: size, dir: dir, progress: progress, fetch: fetch, sums: map[int64][sha256.Size]byte{}}
+	return &Blocks{ctx: ctx, size: size, scratch: scratch, progress: progress, fetch: fetch, sums: map[int64][sha256.Size]byte{}}
 }
 
 // Size is the length in bytes.
@@ -109,12 +109,12 @@ func (f *Blocks) ReadAt(p []byte, off int64) (int, error) {
 // first fetched, and up to the given number of blocks are fetched ahead. The copy is dropped if other work needs its space,
 // and reads then fetch their blocks again. Call Keep before the first read.
 func (f *Blocks) Keep(ahead int) {
-	room, err := Room(f.dir)
+	room, err := f.scratch.Room()
 	keepFree := max(room, maxReserve)
 	if err != nil || f.size > min(room/2, 2*room-keepFree) {
 		return
 	}
-	if local, err := newLocalCopy(f.dir, f.size, keepFree); err == nil {
+	if local, err := newLocalCopy(f.scratch, f.size, keepFree); err == nil {
 		f.local.Store(local)
 		f.ahead.Store(int64(min(ahead, maxAhead)))
 	}
@@ -131,7 +131,7 @@ func (f *Blocks) outOfOrder() bool {
 
 // copy downloads the whole file to disk.
 func (f *Blocks) copy() error {
-	room, err := Room(f.dir)
+	room, err := f.scratch.Room()
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (f *Blocks) copy() error {
 		return fmt.Errorf("%w: the format needs a temporary file of %d bytes, and the limit (half the free space) is %d",
 			ErrNoRoom, f.size, room)
 	}
-	local, err := newLocalCopy(f.dir, f.size, Reserve(room))
+	local, err := newLocalCopy(f.scratch, f.size, Reserve(room))
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func noise(n int) []byte {
 func TestBlocksOutOfOrder(t *testing.T) {
 	want := noise(20*blockSize + 77)
 	var fetched atomic.Int64
-	f := NewBlocks(t.Context(), int64(len(want)), t.TempDir(), nil, func(b []byte, off int64) error {
+	f := NewBlocks(t.Context(), int64(len(want)), Scratch{Dir: t.TempDir()}, nil, func(b []byte, off int64) error {
 		fetched.Add(int64(len(b)))
 		copy(b, want[off:])
 		return nil
@@ -54,7 +54,7 @@ func TestBlocksAreRetried(t *testing.T) {
 	}{{io.ErrUnexpectedEOF, 2, 3}, {io.ErrUnexpectedEOF, 99, maxTries}, {ErrChanged, 99, 1}, {Final{io.ErrNoProgress}, 99, 1}} {
 		bubble.Test(t, func(t *testing.T) {
 			tries := 0
-			f := NewBlocks(t.Context(), 9, t.TempDir(), nil, func([]byte, int64) error {
+			f := NewBlocks(t.Context(), 9, Scratch{Dir: t.TempDir()}, nil, func([]byte, int64) error {
 				if tries++; tries <= x.fails {
 					return x.err
 				}
@@ -73,7 +73,7 @@ func TestBlocksDetectChangedData(t *testing.T) {
 	for name, passes := range map[string]int{"read in place": 1, "copied to disk": scattered + 1} {
 		var fill byte
 		const size = (maxBlocks + 1) * blockSize
-		f := NewBlocks(t.Context(), size, t.TempDir(), nil, func(b []byte, _ int64) error {
+		f := NewBlocks(t.Context(), size, Scratch{Dir: t.TempDir()}, nil, func(b []byte, _ int64) error {
 			b[0] = fill
 			return nil
 		})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"loggia/internal/backoff"
+	"loggia/internal/diskspace"
 )
 
 // Limits of a request.
@@ -29,9 +30,10 @@ const (
 
 type Options struct {
 	Policy   Policy
-	CA       *x509.CertPool // nil: the system's
-	Resolver *net.Resolver  // nil: the system's
-	Proxy    Proxy          // nil: no proxy; environment variables are ignored
+	CA       *x509.CertPool   // nil: the system's
+	Resolver *net.Resolver    // nil: the system's
+	Proxy    Proxy            // nil: no proxy; environment variables are ignored
+	Space    *diskspace.Meter // for downloads to disk; may be nil
 	// RetryFor is how long each request for a file is repeated after transient errors. With 0, only a range is, 3 times.
 	RetryFor time.Duration
 	// Dial replaces the machine's network, for simulations. Names are resolved only if Resolver is set.
@@ -44,6 +46,7 @@ type Client struct {
 	http     *http.Client
 	unstable unstableURLs
 	retryFor time.Duration
+	space    *diskspace.Meter
 }
 
 func New(o Options) (*Client, error) {
@@ -51,7 +54,7 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{rules: r, retryFor: o.RetryFor}
+	c := &Client{rules: r, retryFor: o.RetryFor, space: o.Space}
 	c.http = &http.Client{CheckRedirect: c.redirect,
 		Transport: byOrigin{rules: r, listed: newTransport(r, o), unlisted: newTransport(&rules{publicOnly: true}, o)}}
 	return c, nil

@@ -46,6 +46,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 		return nil, err
 	}
 
+	scratch := Scratch{Dir: dir, Space: c.space}
 	f := &File{ctx: ctx, c: c, url: url, header: http.Header{}}
 	var resp *http.Response
 	getFirstByte := func() (err error) {
@@ -73,7 +74,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 		if !isPageBlob(resp) { // exports of managed disks take no conditions; each response's ETag is compared anyway
 			f.header.Set("If-Match", f.etag)
 		}
-		f.blocks = NewBlocks(ctx, total, dir, progress, f.fetchData)
+		f.blocks = NewBlocks(ctx, total, scratch, progress, f.fetchData)
 		if err = tooLarge(total, max); err == nil && isPageBlob(resp) {
 			if f.pages, err = f.listPages(); errors.Is(err, ErrChanged) {
 				c.unstable.add(url)
@@ -89,7 +90,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 		}
 		defer resp.Body.Close()
 	}
-	err = f.copy(resp, max, dir, progress)
+	err = f.copy(resp, max, scratch, progress)
 	if errors.Is(err, ErrNoRoom) {
 		c.unstable.remove(url) // ranges need no disk space, and work if the file was only replaced
 	}
@@ -123,11 +124,11 @@ func tooLarge(n, max int64) error {
 }
 
 // copy downloads the whole body to disk.
-func (f *File) copy(resp *http.Response, max int64, dir string, progress Progress) (err error) {
+func (f *File) copy(resp *http.Response, max int64, scratch Scratch, progress Progress) (err error) {
 	if err := tooLarge(resp.ContentLength, max); err != nil {
 		return err
 	}
-	room, err := Room(dir)
+	room, err := scratch.Room()
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 		return fmt.Errorf("%w: %d bytes needed, and the limit (half the free space) is %d", ErrNoRoom, resp.ContentLength, room)
 	}
 
-	if f.spool, err = spoolIn(dir); err != nil {
+	if f.spool, err = spoolIn(scratch.Dir); err != nil {
 		return err
 	}
 	defer func() {
@@ -144,7 +145,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 		}
 	}()
 
-	guard := &spaceGuard{dir: dir, keepFree: Reserve(room)}
+	guard := &spaceGuard{file: f.spool, scratch: scratch, keepFree: Reserve(room)}
 	sum := sha256.New()
 	f.validators = validators(resp)
 	body := bufio.NewReaderSize(&watchedBody{r: resp.Body, progress: progress, length: resp.ContentLength}, peekSize)
@@ -152,7 +153,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 	if coding == "gzip" && isMislabeledGzip(body, f.url, resp.Request.URL.String()) {
 		coding = ""
 	}
-	f.size, err = copyDecoded(io.MultiWriter(guard, f.spool, sum), body, coding, min(max, room)+1)
+	f.size, err = copyDecoded(io.MultiWriter(guard, sum), body, coding, min(max, room)+1)
 	if err != nil {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, err)
 	}

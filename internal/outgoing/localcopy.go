@@ -14,7 +14,7 @@ const spaceCheckInterval = time.Second
 // A nil or dropped localCopy holds nothing. It is safe for concurrent use.
 type localCopy struct {
 	file     *os.File
-	dir      string
+	scratch  Scratch
 	keepFree int64         // bytes
 	stored   []atomic.Bool // by block
 
@@ -23,8 +23,8 @@ type localCopy struct {
 }
 
 // newLocalCopy returns an empty copy of a file of the given size. The caller must drop it.
-func newLocalCopy(dir string, size, keepFree int64) (*localCopy, error) {
-	file, err := spoolIn(dir)
+func newLocalCopy(scratch Scratch, size, keepFree int64) (*localCopy, error) {
+	file, err := spoolIn(scratch.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func newLocalCopy(dir string, size, keepFree int64) (*localCopy, error) {
 		file.Close()
 		return nil, err
 	}
-	c := &localCopy{file: file, dir: dir, keepFree: keepFree, stored: make([]atomic.Bool, (size+blockSize-1)/blockSize)}
+	c := &localCopy{file: file, scratch: scratch, keepFree: keepFree, stored: make([]atomic.Bool, (size+blockSize-1)/blockSize)}
 	c.alive, c.cancel = context.WithCancelCause(context.Background())
 	go c.watchSpace()
 	return c, nil
@@ -45,7 +45,7 @@ func (c *localCopy) watchSpace() {
 		case <-c.alive.Done():
 			return
 		case <-time.After(spaceCheckInterval):
-			c.drop(requireFree(c.dir, c.keepFree))
+			c.drop(c.scratch.requireFree(c.keepFree))
 		}
 	}
 }
@@ -87,9 +87,10 @@ func (c *localCopy) store(n int64, data []byte) bool {
 	if !c.usable() {
 		return false
 	}
-	err := requireFree(c.dir, c.keepFree)
+	err := c.scratch.requireFree(c.keepFree)
 	isHole := data[0] == 0 && bytes.Equal(data[1:], data[:len(data)-1])
 	if err == nil && !isHole {
+		defer c.scratch.Space.MakeRoom(c.scratch.Dir, int64(len(data)))()
 		_, err = c.file.WriteAt(data, n*blockSize)
 	}
 	c.drop(err)

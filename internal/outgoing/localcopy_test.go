@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/internal/diskspace"
 	"loggia/internal/hostfs"
 	"loggia/testing/harness/bubble"
 )
@@ -26,7 +27,7 @@ func fakeFreeSpace(t *testing.T, n int64) *atomic.Int64 {
 	free := new(atomic.Int64)
 	free.Store(n)
 	installFake.Do(func() {
-		spaceOf = func(dir string) (hostfs.Space, error) {
+		spaceOf = func(_ *diskspace.Meter, dir string) (hostfs.Space, error) {
 			if free := fakeFree.Load(); free != nil {
 				return hostfs.Space{Free: free.Load()}, nil
 			}
@@ -47,7 +48,7 @@ type slowOrigin struct {
 }
 
 func (o *slowOrigin) keep(t *testing.T) *Blocks {
-	f := NewBlocks(t.Context(), (originBlocks-1)*blockSize+9, t.TempDir(), nil, func(b []byte, off int64) error {
+	f := NewBlocks(t.Context(), (originBlocks-1)*blockSize+9, Scratch{Dir: t.TempDir()}, nil, func(b []byte, off int64) error {
 		defer o.open.Add(-1)
 		if o.open.Add(1) > o.connections {
 			return ErrRefused
@@ -127,7 +128,7 @@ func TestKeepReportsARefusal(t *testing.T) {
 func TestDownloadStopsWhenOthersFillTheDisk(t *testing.T) {
 	free := fakeFreeSpace(t, 10<<30)
 	resp := &http.Response{Body: io.NopCloser(bytes.NewReader(make([]byte, 2*blockSize))), Request: httptest.NewRequest("GET", "/", nil)}
-	if err := new(File).copy(resp, 1<<30, t.TempDir(), func(int64, int64) { free.Store(maxReserve - 1) }); !errors.Is(err, ErrNoRoom) {
+	if err := new(File).copy(resp, 1<<30, Scratch{Dir: t.TempDir()}, func(int64, int64) { free.Store(maxReserve - 1) }); !errors.Is(err, ErrNoRoom) {
 		t.Error(err)
 	}
 }

@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -48,12 +49,34 @@ func TestEstimateCountsTheUsedShare(t *testing.T) {
 		return nil
 	}))
 
-	got, err := c.Usage.Estimate(c.Operator, ref, func(v *gallery.ImageVersion) error {
+	addSouth := func(v *gallery.ImageVersion) error {
 		v.Publishing.TargetRegions = append(v.Publishing.TargetRegions, gallery.TargetRegion{Region: "south", ReplicaCount: 1})
 		return nil
-	}, v1.EstimateRequest{})
+	}
+	got, err := c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{})
 	c.Must(nil, err)
-	if south := got.Regions[1]; south.Bytes != 600 || south.SpaceNeeded != 600 {
+	if south := got.Regions[1]; south.Bytes != 600 || south.SpaceNeeded != 606 {
 		t.Errorf("got %+v", south)
+	}
+
+	for _, x := range []struct {
+		state           gallery.StoreState
+		free            int64
+		noSpace, warned bool
+	}{
+		{gallery.StoreOK, 605, true, true},
+		{gallery.StoreOK, 606, false, true}, // a transfer of whole frames may not fit
+		{gallery.StoreOK, 1010, false, false},
+		{gallery.StoreFull, 1010, true, true},
+	} {
+		for _, s := range v.Stores("south") {
+			c.Apply(&command.StoreSetState{ID: s.ID, State: x.state, Capacity: gallery.Capacity{Total: 1 << 20, Free: x.free}})
+		}
+		got, err := c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{})
+		c.Must(nil, err)
+		warned := slices.ContainsFunc(got.Warnings, func(w v1.Warning) bool { return w.Code == v1.WarningNoSpace })
+		if got.Regions[1].NoSpace != x.noSpace || warned != x.warned {
+			t.Errorf("%+v: got %+v", x, got)
+		}
 	}
 }

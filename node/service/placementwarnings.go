@@ -7,6 +7,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 	"loggia/internal/printable"
 )
 
@@ -79,11 +80,27 @@ func storesUsed(v *state.View, row *gallery.ImageVersion, region gallery.RegionN
 	return min(used, len(storesOfClass(v, region, class)))
 }
 
+// usableSpace returns what each store that could receive a replica can still take. known is false if one cannot tell.
+func usableSpace(stores []*gallery.Store) (usable []int64, known bool) {
+	anyServed := slices.ContainsFunc(stores, (*gallery.Store).AcceptsReplicas)
+	for _, s := range stores {
+		switch {
+		case s.State == gallery.StoreFull, anyServed && !s.AcceptsReplicas():
+			usable = append(usable, 0)
+		case s.Capacity.Total == 0:
+			return nil, false
+		default:
+			usable = append(usable, s.Capacity.Usable())
+		}
+	}
+	return usable, len(usable) > 0
+}
+
 // estimateSpace compares the missing replicas of a region with the last reports of its stores. e.Bytes must be set.
 func estimateSpace(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstimate) (warnings []v1.Warning) {
 	region := gallery.RegionName(e.Region)
-	var free int64
-	known := true
+	var free, most int64
+	allKnown, tight := true, false
 	for _, class := range storeClasses {
 		slots := requestedSlots(row, region, class)
 		if len(slots) == 0 && e.Upload && class == gallery.ClassStandard {
@@ -92,38 +109,46 @@ func estimateSpace(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstimat
 		if len(slots) == 0 {
 			continue
 		}
-		sizes := missingReplicas(v, row, e, slots)
-		for _, size := range sizes {
-			e.SpaceNeeded += size
-		}
+		likely := missingReplicas(v, row, e, slots, (*gallery.Disk).CompressedSize)
+		largest := missingReplicas(v, row, e, slots, (*gallery.Disk).MaxTransfer)
+		e.SpaceNeeded += sumBytes(likely)
+		most += sumBytes(largest)
 
-		var usable []int64
-		stores := storesOfClass(v, region, class)
-		for _, s := range stores {
-			usable = append(usable, s.Capacity.Usable())
-			free += s.Capacity.Usable()
-		}
-		if len(stores) == 0 || slices.ContainsFunc(stores, func(s *gallery.Store) bool { return s.Capacity.Total == 0 }) {
-			known = false
-		} else if !fitInto(usable, sizes) {
-			e.NoSpace = true
-		}
+		usable, known := usableSpace(storesOfClass(v, region, class))
+		free += sumBytes(usable)
+		allKnown = allKnown && known
+		e.NoSpace = e.NoSpace || known && !fitInto(usable, likely)
+		tight = tight || known && !fitInto(usable, largest)
 	}
-	if known && e.SpaceNeeded > 0 {
+	if allKnown && e.SpaceNeeded > 0 {
 		e.SpaceFree = &free
 	}
-	if !e.NoSpace {
-		return nil
+	switch {
+	case e.NoSpace:
+		return []v1.Warning{regionWarning(v1.WarningNoSpace, region,
+			"%s does not fit into the stores of %s: it needs about %s, and they have %s free in all; add space or delete versions",
+			row.Ref, region, printable.Size(e.SpaceNeeded), printable.Size(free))}
+	case tight && len(e.Bases) == 0:
+		return []v1.Warning{regionWarning(v1.WarningNoSpace, region,
+			"%s may not fit into the stores of %s: its data is scattered over earlier builds, so it needs up to %s, "+
+				"and they have %s free in all", row.Ref, region, printable.Size(most), printable.Size(free))}
 	}
-	return []v1.Warning{regionWarning(v1.WarningNoSpace, region,
-		"%s does not fit into the stores of %s: it needs about %s, and they have %s free in all; add space or delete versions",
-		row.Ref, region, printable.Size(e.SpaceNeeded), printable.Size(free))}
+	return nil
 }
 
-// missingReplicas estimates the size of each incomplete replica in some slots. The disks that the region lacks divide e.Bytes.
-func missingReplicas(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstimate, slots []int) (sizes []int64) {
+func sumBytes(sizes []int64) (sum int64) {
+	for _, size := range sizes {
+		sum += size
+	}
+	return sum
+}
+
+// missingReplicas estimates the space for each incomplete replica in some slots, given the size of a whole disk. The
+// disks that the region lacks divide e.Bytes.
+func missingReplicas(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstimate, slots []int,
+	sizeOf func(*gallery.Disk) int64) (sizes []int64) {
 	if len(row.Disks) == 0 {
-		return slices.Repeat([]int64{e.Bytes}, len(slots))
+		return slices.Repeat([]int64{diskspace.WithOverhead(e.Bytes)}, len(slots))
 	}
 	region := gallery.RegionName(e.Region)
 	part := 1.0
@@ -134,15 +159,16 @@ func missingReplicas(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstim
 		for _, slot := range slots {
 			r := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: region, Slot: slot})
 			if disk := v.Disk(d.Disk); disk != nil && (r == nil || !r.Whole()) {
-				sizes = append(sizes, int64(part*float64(disk.CompressedSize())))
+				sizes = append(sizes, diskspace.WithOverhead(int64(part*float64(sizeOf(disk)))))
 			}
 		}
 	}
 	return sizes
 }
 
-// fitInto reports whether each size finds a store, if the largest always goes to the emptiest. It changes both slices.
+// fitInto reports whether each size finds a store, if the largest always goes to the emptiest. It sorts sizes.
 func fitInto(usable, sizes []int64) bool {
+	usable = slices.Clone(usable)
 	slices.Sort(sizes)
 	for _, size := range slices.Backward(sizes) {
 		usable[slices.Index(usable, slices.Max(usable))] -= size

@@ -9,6 +9,7 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 )
 
 // AddReads implements status.Service. Nodes that do not respond in time are left out of the sums.
@@ -77,9 +78,21 @@ func usableStores(v *state.View, region *v1.RegionStatus) []*gallery.Store {
 	return slices.DeleteFunc(v.Stores(gallery.RegionName(region.Region)), func(s *gallery.Store) bool {
 		suits := func(r v1.Replica) bool {
 			sameClass := (gallery.ClassOfSlot(r.Slot) == gallery.PremiumLRS) == (s.Class == gallery.ClassPremium)
-			return r.Store == s.Name || sameClass && s.AcceptsReplicas() && s.State == gallery.StoreOK
+			return r.Store == s.Name || sameClass && s.AcceptsReplicas() && s.State == gallery.StoreOK && mayFit(v, s, r)
 		}
 		return s.Draining || !slices.ContainsFunc(region.Replicas, suits)
+	})
+}
+
+// mayFit reports whether a store has space for another replica of r's disk, or has an earlier version that it can share
+// data with.
+func mayFit(v *state.View, s *gallery.Store, r v1.Replica) bool {
+	disk := v.Disk(gallery.DiskID(r.Disk))
+	if disk == nil || s.Capacity.Fits(diskspace.WithOverhead(disk.CompressedSize())) {
+		return true
+	}
+	return slices.ContainsFunc(gallery.SlotNumbers(gallery.ClassOfSlot(r.Slot), len(v.Stores(s.Region))), func(slot int) bool {
+		return state.RelatedStore(v, gallery.ReplicaKey{Disk: disk.ID, Region: s.Region, Slot: slot}) == s.ID
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"loggia/diskformat"
 	"loggia/internal/budget"
 	"loggia/internal/checksum"
+	"loggia/internal/diskspace"
 	"loggia/transfer/buffer"
 )
 
@@ -41,6 +42,8 @@ type Options struct {
 	Room int64
 	// KeepFree stops unpacking with ErrNoRoom when the file system of TempDir has fewer free bytes, whoever took them.
 	KeepFree int64
+	// Space lets scratch files use the space of a node's disk cache. It may be nil.
+	Space *diskspace.Meter
 	// Workers is how many blocks of an xz file are unpacked at once; 0 takes it from Budget.
 	Workers int
 	// Budget provides the cores and the memory for those workers; nil assumes that the process has no other transfer.

@@ -134,6 +134,7 @@ func fill(r io.Reader, buf []byte) (n int, err error) {
 
 // writeAt writes b to s and leaves holes for its zeros.
 func (l *loader) writeAt(s *scratch, b []byte, at int64) error {
+	defer l.o.Space.MakeRoom(l.o.TempDir, int64(len(b)))()
 	for len(b) > 0 {
 		n, hole := nextRun(b)
 		err := l.charge(s, at, at+int64(n), hole)
@@ -172,7 +173,7 @@ func (l *loader) charge(s *scratch, start, end int64, hole bool) error {
 	if l.o.KeepFree == 0 || l.unchecked < spaceCheckBytes {
 		return nil
 	}
-	space, err := hostfs.SpaceOf(cmp.Or(l.o.TempDir, os.TempDir()))
+	space, err := l.o.Space.Available(cmp.Or(l.o.TempDir, os.TempDir()))
 	if err == nil && space.Free < l.o.KeepFree {
 		return fmt.Errorf("%w: %d bytes are left, and %d must stay free", ErrNoRoom, space.Free, l.o.KeepFree)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
+	"loggia/internal/diskspace"
 	"loggia/transfer/index"
 	"loggia/transfer/internal/localindex"
 )
@@ -50,6 +51,8 @@ type Collectors interface {
 type IndexOptions struct {
 	// Reserve is how many bytes of the cache's file system stay free, but at most 5% of it.
 	Reserve int64
+	// Space lets the indexes use the space of a node's disk cache. It may be nil.
+	Space *diskspace.Meter
 	// AlwaysRuns gives even the smallest index a lookup table, so that tests reach it with little data.
 	AlwaysRuns bool
 	// Collectors may be nil, which allows large segments.
@@ -59,7 +62,7 @@ type IndexOptions struct {
 // NewIndexLimits returns limits for the repositories of one process.
 func NewIndexLimits(o IndexOptions) *IndexLimits {
 	return &IndexLimits{
-		shared:      localindex.NewShared(o.Reserve, o.AlwaysRuns),
+		shared:      localindex.NewShared(o.Space, o.Reserve, o.AlwaysRuns),
 		largeUpload: make(chan struct{}, 1),
 		collectors:  o.Collectors,
 	}

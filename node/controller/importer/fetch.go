@@ -16,6 +16,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/s3"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/node/config"
@@ -32,6 +33,7 @@ type sources struct {
 	client   *outgoing.Client
 	accounts map[string]account
 	max      int64
+	space    *diskspace.Meter
 	home     func() gallery.SubscriptionID // returns the owner of accounts that name no subscription
 }
 
@@ -45,9 +47,10 @@ type account struct {
 
 var _ Fetcher = (*Web)(nil)
 
-// NewWeb reads the configuration of imports. A nil dial uses the machine's network.
-func NewWeb(c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error)) (*Web, error) {
-	s, err := newSources(c, home, dial)
+// NewWeb reads the configuration of imports. A nil dial uses the machine's network. space may be nil.
+func NewWeb(c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error),
+	space *diskspace.Meter) (*Web, error) {
+	s, err := newSources(c, home, dial, space)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +61,8 @@ func NewWeb(c config.Imports, home func() gallery.SubscriptionID, dial func(cont
 
 // Reload applies a new configuration to all later downloads. Running ones continue under the old one.
 func (w *Web) Reload(c config.Imports) error {
-	s, err := newSources(c, w.current.Load().home, w.dial)
+	old := w.current.Load()
+	s, err := newSources(c, old.home, w.dial, old.space)
 	if err != nil {
 		return err
 	}
@@ -81,13 +85,14 @@ func (w *Web) MaxSize() int64 { return w.current.Load().max }
 
 func newSources(
 	c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error),
+	space *diskspace.Meter,
 ) (*sources, error) {
 	proxy, err := outgoing.ParseProxy(c.Proxy, c.NoProxy)
 	if err != nil {
 		return nil, fmt.Errorf("imports.%w", err)
 	}
-	o := outgoing.Options{Proxy: proxy, Dial: dial, Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
-	w := &sources{accounts: map[string]account{}, max: int64(c.MaxSize), home: home}
+	o := outgoing.Options{Proxy: proxy, Dial: dial, Space: space, Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
+	w := &sources{accounts: map[string]account{}, max: int64(c.MaxSize), home: home, space: space}
 
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)
@@ -237,7 +242,8 @@ func (w *sources) object(ctx context.Context, a account, key, dir string, progre
 	if o.Size() > w.max {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d", outgoing.ErrTooLarge, o.Size(), w.max)
 	}
-	blocks := outgoing.NewBlocks(ctx, o.Size(), dir, progress, func(b []byte, off int64) error {
+	scratch := outgoing.Scratch{Dir: dir, Space: w.space}
+	blocks := outgoing.NewBlocks(ctx, o.Size(), scratch, progress, func(b []byte, off int64) error {
 		_, err := o.ReadAt(b, off)
 		if errors.Is(err, blobstore.ErrNotFound) || errors.Is(err, blobstore.ErrForbidden) || errors.Is(err, blobstore.ErrDamaged) {
 			return outgoing.Final{Err: err}

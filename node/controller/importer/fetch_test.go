@@ -23,7 +23,7 @@ import (
 func web(t *testing.T, c config.Imports) *Web {
 	t.Helper()
 	c.MaxSize = 1 << 20
-	w, err := NewWeb(c, func() gallery.SubscriptionID { return "s" }, nil)
+	w, err := NewWeb(c, func() gallery.SubscriptionID { return "s" }, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

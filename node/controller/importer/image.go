@@ -33,7 +33,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
 	}
 
-	room, err := outgoing.Room(l.o.TempDir)
+	room, err := l.scratch().Room()
 	if err != nil {
 		return nil, err
 	}
@@ -81,6 +81,10 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	return img, nil
 }
 
+func (l *Loop) scratch() outgoing.Scratch {
+	return outgoing.Scratch{Dir: l.o.TempDir, Space: l.o.Space}
+}
+
 // imageOptions returns the options for unpacking within room bytes.
 func (l *Loop) imageOptions(o gallery.ImportOptions, room int64) image.Options {
 	return image.Options{
@@ -92,6 +96,7 @@ func (l *Loop) imageOptions(o gallery.ImportOptions, room int64) image.Options {
 		TempDir:  l.o.TempDir,
 		Room:     max(room, 1),
 		KeepFree: outgoing.Reserve(room),
+		Space:    l.o.Space,
 		Workers:  l.o.Workers,
 		Spare:    l.o.Spare,
 	}

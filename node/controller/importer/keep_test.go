@@ -32,7 +32,7 @@ func TestVerifiedImportIsDownloadedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	web, err := NewWeb(config.Imports{Allow: []string{server.URL}, Networks: []string{"127.0.0.0/8"}, MaxSize: 1 << 30}, nil, nil)
+	web, err := NewWeb(config.Imports{Allow: []string{server.URL}, Networks: []string{"127.0.0.0/8"}, MaxSize: 1 << 30}, nil, nil, nil)
 	must(err)
 	defer web.Close()
 	l := New(Options{Fetch: web, TempDir: t.TempDir(), Workers: 12})

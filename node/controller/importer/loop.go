@@ -17,6 +17,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/diskspace"
 	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/internal/outgoing"
@@ -75,6 +76,7 @@ type Options struct {
 	Workers int           // the most for one import; at least remoteWorkers
 	Zstd    diskformat.Decompressor
 	TempDir string
+	Space   *diskspace.Meter // may be nil
 	Log     *slog.Logger
 }
 

@@ -66,7 +66,7 @@ func TestPageBlobImportFollowsTheData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	web, err := NewWeb(config.Imports{Allow: []string{server.URL}, Networks: []string{"127.0.0.0/8"}, MaxSize: size}, nil, nil)
+	web, err := NewWeb(config.Imports{Allow: []string{server.URL}, Networks: []string{"127.0.0.0/8"}, MaxSize: size}, nil, nil, nil)
 	must(err)
 	defer web.Close()
 	l, j := New(Options{Fetch: web, TempDir: t.TempDir()}), &job{imp: gallery.Import{URI: server.URL + "/disk?sig=x"}}

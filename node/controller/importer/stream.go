@@ -17,7 +17,6 @@ import (
 	"loggia/internal/admission"
 	"loggia/internal/backoff"
 	"loggia/internal/failure"
-	"loggia/internal/outgoing"
 	"loggia/transfer/image"
 )
 
@@ -156,7 +155,7 @@ func isTransient(err error) bool {
 // enter registers a new stream and returns the scratch space that it may use, in bytes. Together, the streams use at
 // most half of the space that was free when the first of them began.
 func (s *Streams) enter() (room int64, err error) {
-	half, err := outgoing.Room(s.l.o.TempDir)
+	half, err := s.l.scratch().Room()
 	if err != nil {
 		return 0, err
 	}
@@ -186,7 +185,7 @@ func (s *Streams) watchSpace(stop context.CancelCauseFunc) func(done, total int6
 			return
 		}
 		checked = done
-		if half, err := outgoing.Room(s.l.o.TempDir); err == nil && 2*half < reserve {
+		if half, err := s.l.scratch().Room(); err == nil && 2*half < reserve {
 			stop(image.ErrNoRoom)
 		}
 	}

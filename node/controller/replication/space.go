@@ -9,6 +9,7 @@ import (
 	"loggia/blobstore"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 	"loggia/internal/printable"
 	"loggia/transfer/replicate"
 )
@@ -30,9 +31,6 @@ type spaceNeed struct {
 	changed uint64 // Repository.Changed at the time; later data may lower the need
 }
 
-// withOverhead adds 1% to image data, for manifests, pack directories and the index.
-func withOverhead(bytes int64) int64 { return bytes + bytes/100 }
-
 // checkSpace fails with blobstore.ErrFull if the missing data does not fit into the store. Finding that data delays the
 // first download, so it is skipped if all disks that the store is receiving would fit in full.
 func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replicate.Target, transfer *replicate.Options) error {
@@ -41,7 +39,7 @@ func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replica
 	if s := v.Store(j.row.Store); s != nil && len(s.Nodes) > 1 && s.Kind == gallery.KindFilesystem {
 		o.Repos.PollCapacity(ctx, s.ID) // the last poll misses what other nodes have written since
 	}
-	if o.Repos.Capacity(j.row.Store).Fits(withOverhead(disk.MaxTransfer()) + incoming(v, j.row)) {
+	if o.Repos.Capacity(j.row.Store).Fits(diskspace.WithOverhead(disk.MaxTransfer()) + incoming(v, j.row)) {
 		return nil
 	}
 	missing, err := replicate.MissingBytes(ctx, target, *transfer)
@@ -50,7 +48,7 @@ func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replica
 	}
 	transfer.Missing = nil // it has been told everything
 	transfer.Compared = nil
-	need := spaceNeed{withOverhead(missing), j.row.Store, v.Repository(j.row.Repository()).Changed}
+	need := spaceNeed{diskspace.WithOverhead(missing), j.row.Store, v.Repository(j.row.Repository()).Changed}
 	j.l.mu.Lock()
 	if h := j.l.histories[j.row.Key]; h != nil {
 		h.need = need
@@ -80,9 +78,9 @@ func incoming(v *state.View, row *gallery.Replica) (bytes int64) {
 // unwritten estimates what a transfer has yet to write, given MaxTransfer of its disk.
 func unwritten(stored int64, p gallery.Progress, savedByDeltas int64) int64 {
 	if p.Total == 0 {
-		return withOverhead(stored)
+		return diskspace.WithOverhead(stored)
 	}
-	return withOverhead(p.Left + min(p.Sent+savedByDeltas, bufferedBytes))
+	return diskspace.WithOverhead(p.Left + min(p.Sent+savedByDeltas, bufferedBytes))
 }
 
 // describeSpace fills in what a replica needs of its store, given MaxTransfer of its disk.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,16 +14,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"loggia/internal/chunkcache"
-	"loggia/internal/hostfs"
+	"loggia/internal/diskspace"
 )
 
 const (
 	// diskTimeout is how long a reader waits for the disk. After that, all readers bypass it until it responds.
 	diskTimeout = 3 * time.Second
+	// sizeTimeout is how long UsableSize waits for the disk.
+	sizeTimeout = time.Second
 	// queuedFrames is how many frames may wait to be written.
 	queuedFrames = 16
-	// trimInterval is the least time between two scans that make room on a full file system.
-	trimInterval = 10 * time.Second
 	// recheckInterval is how often an idle cache checks its directory and the free space.
 	recheckInterval = 30 * time.Second
 )
@@ -40,13 +39,12 @@ type Options struct {
 
 // Cache is safe for concurrent use. A nil Cache holds nothing.
 type Cache struct {
-	o       Options
-	spaceOf func(dir string) (hostfs.Space, error)
-	files   *chunkcache.Cache
+	o     Options
+	files *chunkcache.Cache
+	space *diskspace.Meter
 
 	queue     chan chunkcache.Chunk
 	unwritten sync.Map // chunkcache.Ref -> []byte, for the frames in the queue
-	trimmed   time.Time
 
 	overdueReads  atomic.Int64
 	writesOverdue atomic.Bool
@@ -55,12 +53,43 @@ type Cache struct {
 	hitBytes, writtenBytes, failures atomic.Int64
 }
 
-// New returns a cache that stores frames while Run runs, or nil if the size is 0. It does not touch the disk.
+// New returns a cache that stores frames while Run runs, or nil if the size is 0.
 func New(o Options) *Cache {
 	if o.Size == 0 {
 		return nil
 	}
-	return &Cache{o: o, spaceOf: hostfs.SpaceOf, files: chunkcache.At(o.Dir, o.Size), queue: make(chan chunkcache.Chunk, queuedFrames)}
+	files := chunkcache.At(o.Dir, o.Size)
+	return &Cache{o: o, files: files, space: diskspace.New(o.Dir, files), queue: make(chan chunkcache.Chunk, queuedFrames)}
+}
+
+// Space returns the meter through which the rest of the node gets the cache's space. It is nil for a nil Cache.
+func (c *Cache) Space() *diskspace.Meter {
+	if c == nil {
+		return nil
+	}
+	return c.space
+}
+
+// UsableSize returns the bytes that the cache can hold now. That is less than Size on a file system that lacks the space,
+// and 0 while the cache does not work.
+func (c *Cache) UsableSize() int64 {
+	if c == nil || c.Err() != nil {
+		return 0
+	}
+	result := make(chan int64, 1)
+	go func() {
+		if room, known := c.space.CacheRoom(); known {
+			result <- min(room, c.o.Size)
+		} else {
+			result <- c.o.Size
+		}
+	}()
+	select {
+	case size := <-result:
+		return size
+	case <-time.After(sizeTimeout):
+		return 0
+	}
 }
 
 // Size returns the limit in bytes.
@@ -163,6 +192,10 @@ func (c *Cache) nextBatch(ctx context.Context) (frames []chunkcache.Chunk) {
 }
 
 func (c *Cache) record(frames []chunkcache.Chunk, err error) {
+	written := err == nil
+	if errors.Is(err, diskspace.ErrNotCached) {
+		err = nil
+	}
 	c.writeErr.Store(&err)
 	c.writesOverdue.Store(false)
 	if err != nil {
@@ -170,16 +203,13 @@ func (c *Cache) record(frames []chunkcache.Chunk, err error) {
 	}
 	for _, frame := range frames {
 		c.unwritten.Delete(frame.Ref())
-		if err == nil {
+		if written {
 			c.writtenBytes.Add(int64(len(frame.Data)))
 		}
 	}
 }
 
 func (c *Cache) write(ctx context.Context, frames []chunkcache.Chunk) error {
-	if err := os.MkdirAll(c.o.Dir, 0o700); err != nil {
-		return err
-	}
 	var needed int64
 	for _, frame := range frames {
 		needed += int64(len(frame.Data))
@@ -187,32 +217,7 @@ func (c *Cache) write(ctx context.Context, frames []chunkcache.Chunk) error {
 	if needed > c.o.Size/2 && len(frames) > 1 {
 		return errors.Join(c.write(ctx, frames[:len(frames)/2]), c.write(ctx, frames[len(frames)/2:]))
 	}
-
-	lacking := c.lacking(needed)
-	if lacking > 0 && time.Since(c.trimmed) >= trimInterval {
-		c.trimmed = time.Now()
-		if err := c.files.Trim(ctx, lacking); err != nil {
-			return err
-		}
-		lacking = c.lacking(needed)
-	}
-	if lacking > 0 {
-		return fmt.Errorf("its file system is nearly full, and needs %d MiB more of free space", lacking>>20+1)
-	}
-	return c.files.Put(ctx, frames)
-}
-
-// lacking returns how many bytes must be freed before the needed ones are written. The cache may share its file system
-// with the Raft log, so it leaves a little more than the free space below which a node warns of its data disk.
-func (c *Cache) lacking(needed int64) int64 {
-	space, err := c.spaceOf(c.o.Dir)
-	if err != nil || space.Total == 0 {
-		return 0
-	}
-	if space.OutOfInodes {
-		return max(1, needed)
-	}
-	return needed + min(space.Total/100*16, 11<<30) - space.Free
+	return c.space.CachePut(ctx, frames)
 }
 
 // Err returns why the cache currently does not work, or nil.

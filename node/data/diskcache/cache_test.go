@@ -33,7 +33,7 @@ func plenty(string) (hostfs.Space, error) { return hostfs.Space{Total: 1 << 40, 
 // start returns a running cache with room for 20 frames.
 func start(t *testing.T, dir string, spaceOf func(string) (hostfs.Space, error)) *Cache {
 	c := New(Options{Dir: dir, Size: 20 * frameSize, Log: slog.New(slog.DiscardHandler)})
-	c.spaceOf = spaceOf
+	c.space.SpaceOf = spaceOf
 	var running sync.WaitGroup
 	running.Go(func() { _ = c.Run(t.Context()) })
 	t.Cleanup(running.Wait)
@@ -95,12 +95,11 @@ func TestFullFileSystemKeepsItsReserveAndTheNewestFrames(t *testing.T) {
 		for n := range 12 {
 			c.fill(n, n+1)
 		}
-		if n := len(filesIn(c.o.Dir)); n > 5 || c.Err() == nil {
-			t.Errorf("%d files in room for 5: %v", n, c.Err())
+		if n := len(filesIn(c.o.Dir)); n > 5 || !c.has(frameOf(11)) || c.Err() != nil {
+			t.Errorf("%d files in room for 5; the newest frame: %t; %v", n, c.has(frameOf(11)), c.Err())
 		}
-		time.Sleep(trimInterval)
-		if c.fill(12, 13); !c.has(frameOf(12)) || c.Err() != nil {
-			t.Errorf("old frames have not made room: %v", c.Err())
+		if size := c.UsableSize(); size != 5*frameSize {
+			t.Errorf("the usable size is %d", size)
 		}
 	})
 }

@@ -10,7 +10,6 @@ import (
 
 	"loggia/diskformat"
 	"loggia/gallery"
-	"loggia/internal/hostfs"
 )
 
 // reservedSpace stays free on the file system, which usually also holds the Raft log.
@@ -78,11 +77,11 @@ func syncDir(path string) error {
 
 func allZero(b []byte) bool { return len(b) == 0 || b[0] == 0 && bytes.Equal(b[1:], b[:len(b)-1]) }
 
-func writePages(f *os.File, offset int64, pages []byte) error {
+func (s *Store) writePages(f *os.File, offset int64, pages []byte) error {
 	if allZero(pages) {
 		return clearPages(context.Background(), f, offset, int64(len(pages)))
 	}
-	space, err := hostfs.SpaceOf(filepath.Dir(f.Name()))
+	space, err := s.Space.Available(s.Dir)
 	if err != nil {
 		return err
 	}
@@ -93,6 +92,7 @@ func writePages(f *os.File, offset int64, pages []byte) error {
 				"ask an operator to free space, or use loggia upload",
 		}
 	}
+	defer s.Space.MakeRoom(s.Dir, int64(len(pages)))()
 	_, err = f.WriteAt(pages, offset)
 	return err
 }

@@ -21,6 +21,7 @@ import (
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/diskspace"
 	"loggia/internal/steady"
 	"loggia/node/member"
 	"loggia/node/raftclient"
@@ -36,6 +37,7 @@ type Policy interface {
 // Store holds the uploads of one node. It is safe for concurrent use.
 type Store struct {
 	Dir    string
+	Space  *diskspace.Meter // may be nil
 	Self   gallery.NodeID
 	Region gallery.RegionName
 	State  raftclient.State
@@ -100,7 +102,7 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 			Modified: row.Created,
 			Extents:  file.extents,
 			Write: func(offset int64, pages []byte) error {
-				return whileGranted(func(f *os.File) error { return writePages(f, offset, pages) })
+				return whileGranted(func(f *os.File) error { return s.writePages(f, offset, pages) })
 			},
 			Clear: func(offset, length int64) error {
 				return whileGranted(func(f *os.File) error { return clearPages(ctx, f, offset, length) })

@@ -9,6 +9,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/filesystem"
+	"loggia/internal/diskspace"
 	"loggia/internal/failure"
 	"loggia/node/config"
 	"loggia/node/raftclient"
@@ -34,14 +35,17 @@ type directory struct {
 }
 
 // open opens an existing store, and closes the one that had its name. It never creates a store.
-func (d *directories) open(c config.Store) (blobstore.Store, error) {
+func (d *directories) open(c config.Store, space *diskspace.Meter) (blobstore.Store, error) {
 	s, err := filesystem.Open(c.Path, filesystem.Options{Existing: true})
 	if err != nil {
 		return nil, err
 	}
 	d.close(c.Name)
 	d.byName.Store(c.Name, &directory{store: s})
-	return s, nil
+	if space == nil {
+		return s, nil
+	}
+	return meteredStore{Store: s, dir: c.Path, space: space}, nil
 }
 
 func (d *directories) close(name string) {

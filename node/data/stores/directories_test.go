@@ -54,7 +54,7 @@ func newMountRig(t *testing.T) *mountRig {
 		Withdraw: func(id gallery.StoreID) { r.served.Delete(id) },
 	})
 	r.manager.o.Dial = func(c config.Store) (blobstore.Store, error) {
-		s, err := r.manager.dirs.open(c)
+		s, err := r.manager.dirs.open(c, nil)
 		if err != nil {
 			return nil, err
 		}

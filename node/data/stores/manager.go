@@ -22,6 +22,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/budget"
+	"loggia/internal/diskspace"
 	"loggia/internal/failure"
 	"loggia/internal/printable"
 	"loggia/node/config"
@@ -41,8 +42,9 @@ type Options struct {
 	Withdraw func(id gallery.StoreID)                    // called when it leaves service
 	Metrics  *metrics.Metrics
 	Log      *slog.Logger
-	Budget   *budget.Budget // may be nil
-	History  History        // may be nil
+	Budget   *budget.Budget   // may be nil
+	Space    *diskspace.Meter // may be nil
+	History  History          // may be nil
 	// SoleWriterAt is the applied index at startup if this node was the only voter and its region's only node, or else 0.
 	SoleWriterAt uint64
 	// RestoredAt is the generation with which the cluster was restored from a backup, or 0. Before this node takes over
@@ -185,7 +187,9 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 		Limiter: limiter,
 		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.changed.Poke() }},
 	})
-	s.store.Space.Check(ctx)
+	if floor := s.store.Space.Check(ctx).Floor; c.Kind == "filesystem" {
+		m.o.Space.SetReserve(c.Path, floor)
+	}
 	return s, nil
 }
 
@@ -369,7 +373,7 @@ func (m *Manager) dial(c config.Store, known clientOptions) (blobstore.Store, er
 		return m.o.Dial(c)
 	}
 	if c.Kind == "filesystem" {
-		return m.dirs.open(c)
+		return m.dirs.open(c, m.o.Space)
 	}
 	o := c.S3.Options()
 	o.HealthKey = repository.IdentityKey

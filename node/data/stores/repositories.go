@@ -10,6 +10,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 	"loggia/internal/feature"
 	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
@@ -27,8 +28,9 @@ type Keyring interface {
 }
 
 type CacheOptions struct {
-	Cache   string       // directory of index segments; can be lost
-	Pool    *buffer.Pool // for reads
+	Cache   string           // directory of index segments; can be lost
+	Space   *diskspace.Meter // may be nil
+	Pool    *buffer.Pool     // for reads
 	Decoder frame.Decompressor
 	Keys    Keyring
 	Damage  *DamageQueue // is told of every corrupt or missing object that a read meets; may be nil
@@ -79,7 +81,7 @@ type repo struct {
 
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
 	background, stop := context.WithCancel(context.Background())
-	indexes := repository.IndexOptions{Reserve: reservedSpace, AlwaysRuns: o.AlwaysRuns, Collectors: collectors{o.State}}
+	indexes := repository.IndexOptions{Reserve: reservedSpace, Space: o.Space, AlwaysRuns: o.AlwaysRuns, Collectors: collectors{o.State}}
 	return &RepositoryCache{
 		o:          o,
 		nodes:      repository.NewNodeCache(repository.DefaultNodes),

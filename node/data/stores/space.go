@@ -3,6 +3,7 @@ package stores
 import (
 	"context"
 
+	"loggia/blobstore/reserve"
 	"loggia/gallery"
 	"loggia/internal/feature"
 	"loggia/node/raftclient"
@@ -16,6 +17,12 @@ func (c *RepositoryCache) Capacity(id gallery.StoreID) gallery.Capacity {
 	}
 	_, _, capacity := health(s.Space.State())
 	return capacity
+}
+
+// Full reports whether this node has found that a store takes no more writes. The cluster state may not show that yet.
+func (c *RepositoryCache) Full(id gallery.StoreID) bool {
+	s, monitored := c.monitored(id)
+	return monitored && (s.Space.State().Status == reserve.Full || s.writes.failed() != nil)
 }
 
 // PollCapacity is Capacity after a new poll.

@@ -39,7 +39,7 @@ func newRig(t *testing.T) *rig {
 
 // start replaces the index with that of a new process.
 func (g *rig) start(dir string) {
-	g.Index = New(dir, NewShared(0, false), g.download)
+	g.Index = New(dir, NewShared(nil, 0, false), g.download)
 	g.shared.maxOpen = 4
 	g.policy = policy{smallChunks: 40, maxLarge: 2, maxSmall: 4, maxBacklog: 12, batchEntries: 300}
 }

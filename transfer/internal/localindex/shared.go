@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"loggia/internal/diskspace"
 	"loggia/internal/hostfs"
 )
 
@@ -20,6 +21,7 @@ var ErrNoSpace = errors.New("the disk of the index cache is nearly full")
 type Shared struct {
 	SpaceOf func(dir string) (hostfs.Space, error) // tests replace it before the first use
 
+	meter    *diskspace.Meter
 	policy   policy
 	reserve  int64
 	building chan struct{} // held while a run is sorted in memory
@@ -31,9 +33,10 @@ type Shared struct {
 }
 
 // NewShared returns limits under which the indexes leave reserve bytes of their file system free, but at most 5% of it.
-// With alwaysRuns, they cover every segment with a run.
-func NewShared(reserve int64, alwaysRuns bool) *Shared {
-	h := &Shared{policy: defaultPolicy, reserve: reserve, SpaceOf: hostfs.SpaceOf, building: make(chan struct{}, 1), maxOpen: maxOpenFiles}
+// With alwaysRuns, they cover every segment with a run. meter may be nil.
+func NewShared(meter *diskspace.Meter, reserve int64, alwaysRuns bool) *Shared {
+	h := &Shared{policy: defaultPolicy, reserve: reserve, building: make(chan struct{}, 1), maxOpen: maxOpenFiles}
+	h.meter, h.SpaceOf = meter, meter.Available
 	if alwaysRuns {
 		h.policy.maxLarge, h.policy.maxSmall = 0, 0
 	}
@@ -52,13 +55,17 @@ func (h *Shared) Allocate(dir string, n int64, useReserve bool) (done func(), er
 		reserve /= 16
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
 	if unknown == nil && space.Free-h.promised-n < reserve {
+		defer h.mu.Unlock()
 		return nil, fmt.Errorf("%w: it needs %d MiB more, and leaves %d of the %d MiB that are free to other files",
 			ErrNoSpace, (h.promised+n)>>20+1, reserve>>20, space.Free>>20)
 	}
 	h.promised += n
+	h.mu.Unlock()
+
+	written := h.meter.MakeRoom(dir, n)
 	return func() {
+		written()
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.promised -= n

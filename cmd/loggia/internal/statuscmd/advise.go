@@ -234,7 +234,8 @@ func (a *regionAdvice) addCapacity(s v1.Serving, d deployment, needed int, bytes
 		a.add("stores", "direct reads go to %s; add stores, or read through nodes whose disk_cache.size is above %s (pull --links=never)",
 			stores, printable.Size(bytes))
 	case *s.CacheBytes < bytes:
-		a.add("cache", "a node caches only %s, so most VMs read from %s; set disk_cache.size above %s on each node, or add stores",
+		a.add("cache", "a node caches only %s, so most VMs read from %s; set disk_cache.size above %s on each node, "+
+			"on a disk with that much to spare, or add stores",
 			printable.Size(*s.CacheBytes), stores, printable.Size(bytes))
 	case needed > s.Nodes:
 		a.add("nodes", "the version fits into the cache, so the network and CPUs of %s set the rate; add nodes to deploy faster",
