@@ -264,6 +264,7 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 	})
 
 	r.reader = download.New(download.Options{
+		Self:      n.id.Node,
 		Region:    n.id.Region,
 		State:     n.machine,
 		Reads:     n.reads,

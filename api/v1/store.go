@@ -99,6 +99,8 @@ type Spread struct {
 	NoSpace int    `json:"noSpace,omitempty"`
 	Blocked int    `json:"blocked,omitempty"` // unfinished moves and read-backs that have failed or are paused
 	Error   string `json:"error,omitempty"`   // the reason of one of those
+	// PartialStores names the stores that only some of the region's nodes serve. No move takes a version away from a node.
+	PartialStores []string `json:"partialStores,omitempty"`
 }
 
 // StoreMoves sums up the replicas that move from one store to another.

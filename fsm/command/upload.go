@@ -61,6 +61,8 @@ type UploadReopen struct {
 	ID    gallery.UploadID `cbor:"1,keyasint"`
 	Node  gallery.NodeID   `cbor:"2,keyasint"`
 	Lease time.Duration    `cbor:"3,keyasint"`
+	// Store, if set, moves the upload there. It then starts from scratch, and its earlier data becomes garbage.
+	Store gallery.StoreID `cbor:"4,keyasint,omitempty" since:"18"`
 }
 
 // UploadGranted is an upload and the epoch of the repository it writes to.
@@ -147,6 +149,11 @@ func (c *UploadOpen) Check() error {
 }
 
 func (c *UploadReopen) Check() error {
+	if c.Store != "" {
+		if err := checkID("store", c.Store); err != nil {
+			return err
+		}
+	}
 	return first(checkID("id", c.ID), checkID("node", c.Node), checkLease("lease", c.Lease, MaxLease))
 }
 

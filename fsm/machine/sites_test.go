@@ -144,3 +144,40 @@ func TestReplicaThatDoesNotFitGoesToAStoreWithSpace(t *testing.T) {
 	report(7, size)
 	r.wantPlaced(k, store(7), gallery.ReplicaUnknown)
 }
+
+func TestDrainPrefersALargeStoreThatAllNodesServe(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	k := key(r.publish(1, 1), "a", 1)
+	r.do(&command.VersionPut{Version: version(1, k.Disk, "a", "a")})
+	for n, free := range []int64{1 << 40, 1 << 20, 1 << 30} {
+		r.addStore(6+n, "1")
+		row := *r.m.View().Store(store(6 + n))
+		row.Capacity = gallery.Capacity{Total: 1 << 40, Free: free}
+		if n > 0 {
+			row.Nodes = []gallery.NodeID{node(9)}
+		}
+		r.do(&command.StorePut{Store: row})
+	}
+	r.do(&command.StoreDrain{ID: store(1)})
+	r.wantPlaced(k.Move(), store(8), gallery.ReplicaUnknown)
+}
+
+func TestUploadMovesToAnotherStore(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	r.addStore(7, "1")
+	first := r.do(openFor(1, "snapshots/s")).Value.(*command.UploadGranted).Upload
+	move := &command.UploadReopen{ID: first.ID, Node: node(1), Lease: lease, Store: store(2)}
+	r.refuse(gallery.ErrInvalid, move) // another region's
+	move.Store = store(7)
+	moved := r.do(move).Value.(*command.UploadGranted).Upload
+	if moved.Store != store(7) || moved.State != gallery.UploadOpen || len(moved.Claim.Predecessors) > 0 {
+		t.Errorf("got %+v", moved)
+	}
+	if left := r.m.View().Tombstones(first.Repository()); len(left) != 1 {
+		t.Errorf("%d tombstones account for the data in the old store", len(left))
+	}
+	r.refuse(gallery.ErrStaleClaim,
+		&command.UploadComplete{ID: first.ID, Epoch: first.Claim.Epoch, Disk: disk(1), Root: root(1), Table: root(1)})
+}

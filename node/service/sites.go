@@ -78,6 +78,7 @@ func (s *Cluster) Spread(_ context.Context, name string) (v1.Spread, error) {
 		out.Planned = addMove(out.Planned, r.from.Name, r.at.Name, r.size)
 	}
 	out.NoSpace = l.crowded()
+	out.PartialStores = l.partialStores()
 
 	for _, r := range v.ReplicasOfRegion(region) {
 		if !r.Key.IsMove() {

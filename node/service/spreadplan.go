@@ -6,6 +6,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 )
 
 // layout is the placement of a region's replicas, on which a spread is planned. Unfinished moves count as done.
@@ -19,6 +20,7 @@ type loadedStore struct {
 	*gallery.Store
 	load     int64          // the sizes of its replicas
 	incoming int64          // estimated bytes of those that it has yet to receive
+	leaving  int64          // estimated bytes that garbage collection frees once replicas have moved away
 	families map[family]int // the number of its replicas in each
 }
 
@@ -29,15 +31,17 @@ type family struct {
 }
 
 type placedReplica struct {
-	key     gallery.ReplicaKey
-	family  family
-	size    int64
-	alone   int64 // the most bytes that it takes in a store without its family
-	added   int64 // the bytes that it takes beside others of its family
-	movable bool
-	from    *loadedStore // has its data; nil if none has yet
-	at      *loadedStore
-	charged int64 // its part of at.incoming
+	key      gallery.ReplicaKey
+	family   family
+	size     int64
+	alone    int64 // the most bytes that it takes in a store without its family
+	added    int64 // the bytes that it takes beside others of its family
+	frees    int64 // the bytes that its removal is assumed to free
+	movable  bool
+	balanced int          // how often balance has moved it
+	from     *loadedStore // has its data; nil if none has yet
+	at       *loadedStore
+	charged  int64 // its part of at.incoming
 }
 
 func readLayout(v *state.View, region gallery.RegionName) *layout {
@@ -46,6 +50,11 @@ func readLayout(v *state.View, region gallery.RegionName) *layout {
 	for _, s := range v.Stores(region) {
 		byID[s.ID] = &loadedStore{Store: s, families: map[family]int{}}
 		l.stores = append(l.stores, byID[s.ID])
+		for _, t := range v.TombstonesOfStore(s.ID) { // so that a second spread does not move more before a collection
+			if disk := v.Disk(t.Disk); disk != nil && !t.Root.IsZero() {
+				byID[s.ID].leaving += disk.Stored - disk.Deduplicated
+			}
+		}
 	}
 	slices.SortFunc(l.stores, func(a, b *loadedStore) int { return cmp.Compare(a.Name, b.Name) })
 
@@ -58,6 +67,7 @@ func readLayout(v *state.View, region gallery.RegionName) *layout {
 		r := &placedReplica{key: row.Key, family: family{string(disk.ID), row.Key.Slot}, size: disk.CompressedSize()}
 		r.alone = disk.MaxTransfer()
 		r.added = disk.Stored - disk.Deduplicated
+		r.frees = r.added
 		if users := v.VersionsOfDisk(disk.ID); len(users) > 0 {
 			r.family.image = string(users[0].Ref.Subscription) + "/" + users[0].Ref.ImageRef.String()
 		}
@@ -88,6 +98,12 @@ func (r *placedReplica) place(to *loadedStore) {
 		r.at.incoming -= r.charged
 		r.at.families[r.family]--
 	}
+	if r.from != nil && r.at != nil && r.at != r.from {
+		r.from.leaving -= r.frees
+	}
+	if r.from != nil && to != r.from {
+		r.from.leaving += r.frees
+	}
 	r.at = to
 	r.charged = to.spaceFor(r)
 	to.load += r.size
@@ -111,12 +127,24 @@ func (s *loadedStore) spaceFor(group ...*placedReplica) int64 {
 }
 
 func (s *loadedStore) fits(group ...*placedReplica) bool {
-	return s.Capacity.Fits(s.incoming + s.spaceFor(group...))
+	return s.Capacity.Fits(diskspace.WithOverhead(s.incoming + s.spaceFor(group...)))
+}
+
+// room returns the free space that remains when the store has received its replicas, if its capacity is known.
+func (s *loadedStore) room() int64 { return s.Capacity.Usable() - s.incoming }
+
+// dropFarSmaller removes the stores with less than half the room of another.
+func dropFarSmaller(stores []*loadedStore) []*loadedStore {
+	var most int64
+	for _, s := range stores {
+		most = max(most, s.room())
+	}
+	return slices.DeleteFunc(stores, func(s *loadedStore) bool { return s.Capacity.Total > 0 && s.room() < most/2 })
 }
 
 // spread changes the layout, and returns the replicas that must move. It separates the replicas of each disk, and then
-// evens out the stores with whole families. Each step improves the first goal, or the second at no cost to the first,
-// so the loop ends.
+// evens out the stores with whole families. The second goal never costs the first, and balance moves each replica
+// only a few times, so the loop ends.
 func (l *layout) spread() (moves []*placedReplica) {
 	for changed := true; changed; {
 		changed = l.separate() || l.balance()
@@ -136,7 +164,36 @@ func (l *layout) allows(r *placedReplica, to *loadedStore) bool {
 		return other != r && inZone && gallery.NeedDistinctZones(r.key.Slot, other.key.Slot)
 	}
 	suitable := to.Class == r.at.Class && to.AcceptsReplicas() && to.State == gallery.StoreOK
-	return r.movable && suitable && !slices.ContainsFunc(l.byDisk[r.key.Disk], sameZone)
+	return r.movable && suitable && l.keepsReaders(r, to) && !slices.ContainsFunc(l.byDisk[r.key.Disk], sameZone)
+}
+
+// keepsReaders reports whether each node that serves a replica would still have the disk in one of its stores after a
+// move. Of the other replicas, only one that stays counts, and only in a lower slot, which outlasts a lower count.
+func (l *layout) keepsReaders(r *placedReplica, to *loadedStore) bool {
+	return !slices.ContainsFunc(r.from.Nodes, func(node gallery.NodeID) bool {
+		covers := func(other *placedReplica) bool {
+			lower := other.key.Slot < r.key.Slot && gallery.ClassOfSlot(other.key.Slot) == gallery.ClassOfSlot(r.key.Slot)
+			return lower && other.movable && !other.at.Draining &&
+				slices.Contains(other.from.Nodes, node) && slices.Contains(other.at.Nodes, node)
+		}
+		return !slices.Contains(to.Nodes, node) && !slices.ContainsFunc(l.byDisk[r.key.Disk], covers)
+	})
+}
+
+// partialStores names the stores in service that lack a node which another store has.
+func (l *layout) partialStores() (names []string) {
+	nodes := map[gallery.NodeID]bool{}
+	for _, s := range l.stores {
+		for _, id := range s.Nodes {
+			nodes[id] = true
+		}
+	}
+	for _, s := range l.stores {
+		if s.AcceptsReplicas() && len(s.Nodes) < len(nodes) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
 
 // crowding rates a store for a replica by the disk's other replicas: first by those in the store, then in its zone.
@@ -165,8 +222,11 @@ func (l *layout) separate() (changed bool) {
 		if len(candidates) == 0 {
 			continue
 		}
+		order := func(a, b *loadedStore) int { return l.crowding(r, a) - l.crowding(r, b) }
+		best := slices.MinFunc(candidates, order)
+		candidates = dropFarSmaller(slices.DeleteFunc(candidates, func(s *loadedStore) bool { return order(s, best) > 0 }))
 		r.place(slices.MinFunc(candidates, func(a, b *loadedStore) int {
-			return cmp.Or(l.crowding(r, a)-l.crowding(r, b), b.families[r.family]-a.families[r.family], cmp.Compare(a.load, b.load))
+			return cmp.Or(b.families[r.family]-a.families[r.family], cmp.Compare(a.load, b.load))
 		}))
 		changed = true
 	}
@@ -183,30 +243,47 @@ func (l *layout) crowded() (n int) {
 	return n
 }
 
-// balance moves whole families to emptier stores. A move must be worth its copy: the stores must differ by 1.5 times its size.
+// balance moves whole families to stores that are emptier or have far more free space.
 func (l *layout) balance() (changed bool) {
 	for _, group := range l.groups() {
-		size := totalSize(group)
-		var best *loadedStore
-		for _, s := range l.stores {
-			worthwhile := size > 0 && 2*(group[0].at.load-s.load) >= 3*size
-			if !worthwhile || best != nil && best.load <= s.load {
-				continue
+		candidates := slices.DeleteFunc(slices.Clone(l.stores), func(s *loadedStore) bool {
+			objects := func(r *placedReplica) bool {
+				return r.balanced >= len(l.stores) || !l.allows(r, s) || l.crowding(r, s) > l.crowding(r, r.at)
 			}
-			objects := func(r *placedReplica) bool { return !l.allows(r, s) || l.crowding(r, s) > l.crowding(r, r.at) }
-			if s.fits(group...) && !slices.ContainsFunc(group, objects) {
-				best = s
-			}
-		}
-		if best == nil {
+			return s == group[0].at || !worthMoving(group, s) || !s.fits(group...) || slices.ContainsFunc(group, objects)
+		})
+		if len(candidates) == 0 {
 			continue
 		}
+		best := slices.MinFunc(dropFarSmaller(candidates), func(a, b *loadedStore) int { return cmp.Compare(a.load, b.load) })
 		for _, r := range group {
 			r.place(best)
+			r.balanced++
 		}
 		changed = true
 	}
 	return changed
+}
+
+// worthMoving reports whether a group of replicas is better off in another store. Free space comes first: the target must
+// keep at least half as much as the source gets, and with twice as much it relieves any source that is over half full.
+// In between, as for stores on one file system, the loads must differ by 1.5 times the group's size.
+func worthMoving(group []*placedReplica, to *loadedStore) bool {
+	from, size := group[0].at, totalSize(group)
+	lessLoaded := 2*(from.load-to.load) >= 3*size
+	if size == 0 || to.Capacity.Total == 0 {
+		return size > 0 && lessLoaded
+	}
+	inTarget := to.room() - to.spaceFor(group...)
+	if from.Capacity.Total == 0 {
+		return lessLoaded && inTarget >= to.Capacity.Total/2
+	}
+	inSource := from.room() + from.leaving
+	overHalfFull := inSource < from.Capacity.Total/2
+	for _, r := range group {
+		inSource += r.frees
+	}
+	return lessLoaded && inTarget >= inSource/2 || overHalfFull && inTarget/2 >= inSource
 }
 
 // groups returns the replicas by family and store, the largest group first.

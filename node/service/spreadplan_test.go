@@ -23,7 +23,7 @@ func layoutOf(zones string) *layout {
 func (l *layout) addComplete(disk string, slot, store int, size int64) {
 	key := gallery.ReplicaKey{Disk: gallery.DiskID(disk), Slot: slot}
 	at := l.stores[store]
-	l.add(&placedReplica{key: key, family: family{disk[:1], slot}, size: size, alone: size, added: size / 10, movable: true, from: at}, at)
+	l.add(&placedReplica{key: key, family: family{disk[:1], slot}, size: size, alone: size, added: size / 10, frees: size / 10, movable: true, from: at}, at)
 }
 
 func TestSpreadPlan(t *testing.T) {
@@ -56,6 +56,42 @@ func TestSpreadPlan(t *testing.T) {
 		}
 		if got != c.want || l.crowded() != c.crowded {
 			t.Errorf("%s: stores %s with %d crowded, want %s with %d", c.name, got, l.crowded(), c.want, c.crowded)
+		}
+	}
+}
+
+func TestSpreadGoesByFreeSpaceAndKeepsReaders(t *testing.T) {
+	space := func(total, free int64) gallery.Store {
+		return gallery.Store{Capacity: gallery.Capacity{Total: total, Free: free}}
+	}
+	nodes := func(ids ...gallery.NodeID) gallery.Store { return gallery.Store{Nodes: ids} }
+	for _, c := range []struct {
+		name, disks, want string
+		stores            []gallery.Store
+	}{
+		{"a small store stays empty", "a b c d", "0000", []gallery.Store{space(9000, 8000), space(300, 300)}},
+		{"also beside an unknown capacity", "a b c d", "1000", []gallery.Store{{}, space(300, 300)}},
+		{"one file system", "a b c d", "1100", []gallery.Store{space(9000, 4000), space(9000, 4000)}},
+		{"the large store relieves a full one", "a b c d", "2222", []gallery.Store{space(450, 50), space(300, 300), space(9000, 9000)}},
+		{"a second replica goes to the large store", "a a", "02", []gallery.Store{space(9000, 8000), space(300, 300), space(9000, 9000)}},
+		{"only replicas stay with their nodes", "a b c d", "0000", []gallery.Store{nodes("m", "n"), nodes("n")}},
+		{"they may gain nodes", "a b c d", "1100", []gallery.Store{nodes("n"), nodes("m", "n")}},
+		{"a second replica may leave a node", "a a", "01", []gallery.Store{nodes("m", "n"), nodes("n")}},
+	} {
+		l := layoutOf(strings.Repeat("x", len(c.stores)))
+		for i, s := range c.stores {
+			l.stores[i].Capacity, l.stores[i].Nodes = s.Capacity, s.Nodes
+		}
+		for _, disk := range strings.Fields(c.disks) {
+			l.addComplete(disk, 1+len(l.byDisk[gallery.DiskID(disk)]), 0, 100)
+		}
+		l.spread()
+		got := ""
+		for _, r := range l.replicas {
+			got += r.at.Name
+		}
+		if got != c.want {
+			t.Errorf("%s: stores %s, want %s", c.name, got, c.want)
 		}
 	}
 }

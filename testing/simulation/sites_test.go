@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -9,13 +10,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/cmd/loggia/workflow/retarget"
+	"loggia/gallery"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
+	"loggia/transfer/buffer"
+	"loggia/transfer/publish"
 )
 
 // withSmallSite runs a test in which the store of region b can take usable bytes. 0 stands for an unknown capacity.
@@ -93,6 +99,32 @@ func TestSiteRefusesOnlyWhatDoesNotFit(t *testing.T) {
 		c.awaitReplica(time.Minute, next, "b", "Failed", "StoreFull")
 		c.addStoreToB()
 		c.finish(next)
+	})
+}
+
+// The upload outgrows the shared store, and ends in one that only the first node of the region has.
+func TestSiteUploadLeavesAFullStoreAndStaysReadable(t *testing.T) {
+	withSmallSite(t, 1<<20, []string{"a1", "b1", "b2"}, func(c *deltaCluster) {
+		ctx := c.t.Context()
+		data := c.newDisk(2)
+		request := v1.UploadRequest{ID: uuid.NewString(), Size: int64(len(data))}
+		same := func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }
+		e := &entry{name: "2.0.0", disk: data}
+		options := publish.Options{Pool: buffer.New(32 << 20), Workers: 1, TempDir: c.dir}
+		first, second := c.clientOf("b", c.nodes[1]), c.clientOf("b", c.nodes[2])
+		defer first.Close()
+		defer second.Close()
+		if _, _, err := first.PublishDisk(ctx, same, e.disk, options, nil); !errors.Is(err, gallery.ErrLimit) {
+			c.t.Fatalf("an upload into the only store, which is too small: %v", err)
+		}
+
+		c.addStoreToB()
+		u, _, err := first.PublishDisk(ctx, same, e.disk, options, nil)
+		c.check(err)
+		v := v1.Version{Gallery: "g", Image: "i", Name: e.name, Location: "b", Disks: []v1.Disk{{LUN: gallery.LUNOS, Disk: u.Disk}}}
+		_, err = first.PutVersion(ctx, v, client.Precondition{})
+		c.check(err)
+		c.await(time.Minute, "a pull through the node without the store", func() error { return c.same(ctx, second, e) })
 	})
 }
 

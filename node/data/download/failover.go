@@ -28,8 +28,8 @@ type replicaSet struct {
 	version *gallery.ImageVersion // through which the disk was found, if any
 }
 
-// replicas returns the replicas from which this node can read a disk. It fails if there are none, unless the region's
-// replica is on an unavailable store and another region can supply the data (see unserved).
+// replicas returns the replicas from which this node can read a disk. It fails if there are none, unless other
+// nodes can supply the data (see unserved).
 func (r *Reader) replicas(disk *gallery.Disk, hints chunks.Hints) (*replicaSet, error) {
 	s := &replicaSet{reader: r, disk: disk, hints: hints}
 	if _, err := s.candidates(); err != nil && s.unserved() == nil {

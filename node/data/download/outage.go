@@ -153,18 +153,25 @@ func asOutage(err error) error {
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Message: failure.Detailed(err)}
 }
 
-// unserved returns this region's replica if no node could open its store, and only other regions can read the disk.
+// unserved returns a replica of this region that only other nodes can supply: it is in a store that this node lacks, or
+// no node could open its store and another region has the disk.
 func (s *replicaSet) unserved() (local *gallery.Replica) {
-	v := s.reader.o.State.View()
-	for _, row := range v.ReplicasOfDisk(s.disk.ID) {
-		if row.Key.Region == s.reader.o.Region && row.Whole() {
-			local = row
-			if v.Readable(row) || !s.reader.readableElsewhere(s.disk) {
-				return nil
-			}
+	o := &s.reader.o
+	v := o.State.View()
+	rows := slices.DeleteFunc(v.ReplicasOfDisk(s.disk.ID), func(row *gallery.Replica) bool {
+		return row.Key.Region != o.Region || !row.Whole()
+	})
+	for _, row := range rows {
+		store := v.Store(row.Store)
+		onOtherNodes := store != nil && len(store.Nodes) > 0 && !slices.Contains(store.Nodes, o.Self)
+		if onOtherNodes && v.Readable(row) && !v.Node(o.Self).IsWitness() {
+			return row
 		}
 	}
-	return local
+	if len(rows) == 0 || slices.ContainsFunc(rows, v.Readable) || !s.reader.readableElsewhere(s.disk) {
+		return nil
+	}
+	return rows[len(rows)-1]
 }
 
 // readableElsewhere reports whether another region has a healthy replica.

@@ -53,6 +53,7 @@ type Fallbacks interface {
 }
 
 type Options struct {
+	Self      gallery.NodeID
 	Region    gallery.RegionName
 	State     raftclient.State
 	Reads     raftclient.ReadBarrier

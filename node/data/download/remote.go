@@ -92,7 +92,11 @@ func (c *replica) startFetch(ctx context.Context, own claim, key *frame.Key) err
 		}
 		return keep(stored)
 	}
-	sources := r.o.Fallbacks.Holders(r.o.State.View(), c.disk, c.row.Key)
+	failed := c.row.Key
+	if v := r.o.State.View(); !r.o.Repos.Has(c.row.Store) && v.Readable(c.row) {
+		failed = gallery.ReplicaKey{} // the region's other nodes can read it
+	}
+	sources := r.o.Fallbacks.Holders(r.o.State.View(), c.disk, failed)
 	go func() {
 		defer func() { <-r.fallbacks }()
 		began := time.Now()

@@ -137,46 +137,6 @@ func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) [][]galle
 	return out
 }
 
-// chooseStore picks the store for an upload. It prefers a writable store that holds a base, and then the one with the
-// most free space.
-func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) (gallery.StoreID, error) {
-	for _, d := range bases {
-		if r := u.replicaOf(v, d.ID, ""); r != nil {
-			if s := v.Store(r.Store); s == nil || s.State == gallery.StoreOK && !s.Draining {
-				return r.Store, nil
-			}
-		}
-	}
-
-	var best *gallery.Store
-	var why error
-	for _, s := range v.Stores(u.o.Region) {
-		if s.Class != gallery.ClassStandard || s.Draining || !u.o.Repos.Has(s.ID) {
-			continue
-		}
-		if s.State != gallery.StoreOK {
-			why = &gallery.Error{
-				Kind:     gallery.ErrUnavailable,
-				Op:       "publish",
-				Resource: s.Name,
-				Message:  "the store is " + string(s.State) + ": " + s.Reason,
-			}
-			continue
-		}
-		if best == nil || s.Capacity.Free > best.Capacity.Free {
-			best = s
-		}
-	}
-
-	if best != nil {
-		return best.ID, nil
-	}
-	if why != nil {
-		return "", why
-	}
-	return "", u.noStoreError(v)
-}
-
 // replicaOf returns a disk's complete replica in the upload slot of one of this node's stores.
 func (u *Uploads) replicaOf(v *state.View, d gallery.DiskID, store gallery.StoreID) *gallery.Replica {
 	for _, r := range v.ReplicasOfDisk(d) {
@@ -193,34 +153,4 @@ func (u *Uploads) roots(v *state.View, bases []*gallery.Disk, in *gallery.Upload
 	return slices.DeleteFunc(slices.Clone(bases), func(d *gallery.Disk) bool {
 		return d.Domain != in.Domain || u.replicaOf(v, d.ID, in.Store) == nil
 	})
-}
-
-// noStoreError explains why none of this node's stores can take an upload.
-func (u *Uploads) noStoreError(v *state.View) error {
-	if v.Node(u.o.Self).IsWitness() {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "publish",
-			Message: "this node is a witness, which stores no images; use the address of a node with a store"}
-	}
-	var causes []string
-	for name, fault := range u.o.Stores.Faults() {
-		causes = append(causes, "store "+name+" is not in service: "+fault)
-	}
-	for _, s := range v.Stores(u.o.Region) {
-		switch {
-		case !u.o.Repos.Has(s.ID):
-		case s.Class != gallery.ClassStandard:
-			causes = append(causes, "store "+s.Name+" has class "+string(s.Class))
-		case s.Draining:
-			causes = append(causes, "store "+s.Name+" is draining")
-		}
-	}
-	if len(causes) == 0 {
-		causes = []string{"none is configured, or it was removed; add one with --store-path or under stores in the server's configuration"}
-	}
-	slices.Sort(causes)
-	return &gallery.Error{
-		Kind:    gallery.ErrUnavailable,
-		Op:      "publish",
-		Message: "this node has no usable standard store: " + strings.Join(causes, "; "),
-	}
 }

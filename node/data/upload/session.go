@@ -28,7 +28,7 @@ import (
 )
 
 // Take makes this node the holder of an upload. It continues the node's session, or else opens one that adopts what
-// earlier sessions left in the store.
+// earlier sessions left in the store. If that store is full and another has space, the upload starts again there.
 func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	u.Confirm(ctx, r.ID)
 	id := gallery.UploadID(r.ID)
@@ -71,7 +71,12 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return u.Get(r.ID)
 	}
 
-	if err := u.begin(ctx, s, r, row); err != nil {
+	err = u.begin(ctx, s, r, row, row.Store)
+	if next := u.nextStore(s); err == nil && next != nil {
+		u.o.Log.Info("moving an upload out of a full store", "upload", id, "to", next.Name)
+		err = u.begin(ctx, s, r, row, next.ID)
+	}
+	if err != nil {
 		u.drop(id, s)
 		return v1.Upload{}, err
 	}
@@ -102,8 +107,9 @@ func (u *Uploads) drop(id gallery.UploadID, s *session) {
 	u.shut(s)
 }
 
-// begin opens the session, unless it is already open under the upload's current claim and its packs are intact.
-func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row *gallery.Upload) error {
+// begin opens the session in a store, unless it is already open there under the upload's current claim and its packs are
+// intact.
+func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row *gallery.Upload, store gallery.StoreID) error {
 	if err := s.lock.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -112,7 +118,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		return elsewhere(r.ID)
 	}
 
-	if s.in != nil && s.epoch.epoch == row.Claim.Epoch && !u.outdated(s) {
+	if s.in != nil && store == row.Store && s.epoch.epoch == row.Claim.Epoch && !u.outdated(s) {
 		err := s.in.Resume(ctx)
 		if err == nil || ctx.Err() != nil {
 			return storeError(err)
@@ -126,10 +132,12 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		s.in = nil
 	}
 
-	if err := u.o.Repos.CheckRoom(u.o.State, row.Repository(), row.Size); err != nil {
+	target := row.Repository()
+	target.Store = store
+	if err := u.o.Repos.CheckRoom(u.o.State, target, row.Size); err != nil {
 		return err
 	}
-	got, err := u.grant(ctx, row)
+	got, err := u.grant(ctx, row, store)
 	if err != nil {
 		return err
 	}
@@ -190,16 +198,20 @@ func (u *Uploads) outdated(s *session) bool {
 }
 
 // grant returns a lease on the upload. It uses the lease that this process got when it created the upload, if that is
-// unused and still current. Otherwise it acquires a new lease, which supersedes the current one.
-func (u *Uploads) grant(ctx context.Context, row *gallery.Upload) (command.UploadGranted, error) {
+// unused and still current. Otherwise it acquires a new lease, which supersedes the current one, and moves the
+// upload to store.
+func (u *Uploads) grant(ctx context.Context, row *gallery.Upload, store gallery.StoreID) (command.UploadGranted, error) {
 	u.mu.Lock()
 	g, fresh := u.granted[row.ID]
 	delete(u.granted, row.ID)
 	u.mu.Unlock()
-	if fresh && g.epoch == row.Claim.Epoch && g.repository == u.o.State.View().Repository(row.Repository()).Epoch {
+	reopen := &command.UploadReopen{ID: row.ID, Node: u.o.Self, Lease: lease}
+	if store != row.Store {
+		reopen.Store = store
+	} else if fresh && g.epoch == row.Claim.Epoch && g.repository == u.o.State.View().Repository(row.Repository()).Epoch {
 		return command.UploadGranted{Upload: *row, RepositoryEpoch: g.repository}, nil
 	}
-	return raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, &command.UploadReopen{ID: row.ID, Node: u.o.Self, Lease: lease}))
+	return raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, reopen))
 }
 
 // use calls fn with the open session of an upload.
@@ -223,6 +235,10 @@ func (u *Uploads) use(id string, fn func(*session) error) error {
 			u.o.Log.Warn("upload session ended", "upload", id, "error", err)
 			defer u.drop(gallery.UploadID(id), s)
 		}
+	}
+	if errors.Is(err, blobstore.ErrFull) && u.nextStore(s) != nil {
+		const message = "its store is full; open it again to continue in another store"
+		return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: id, Message: message}
 	}
 	return storeError(err)
 }

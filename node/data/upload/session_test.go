@@ -24,7 +24,7 @@ func TestClosedSessionCannotBeOpened(t *testing.T) {
 		t.Fatalf("another session, or %v", err)
 	}
 	u.drop(id, first)
-	if err := u.begin(t.Context(), second, v1.UploadRequest{ID: id}, &gallery.Upload{ID: id}); !errors.Is(err, gallery.ErrElsewhere) {
+	if err := u.begin(t.Context(), second, v1.UploadRequest{ID: id}, &gallery.Upload{ID: id}, ""); !errors.Is(err, gallery.ErrElsewhere) {
 		t.Errorf("got %v, want ErrElsewhere", err)
 	}
 	if third, err := u.await(t.Context(), id, time.Now()); err != nil || third == first {

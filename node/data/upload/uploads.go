@@ -283,7 +283,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
-	chooseStore, err := u.chooseStore(v, append(damagedDisks(v, target), bases...), r.Size)
+	store, err := u.chooseStore(v, append(damagedDisks(v, target), bases...), r.Size)
 	if err != nil {
 		return v1.Upload{}, err
 	}
@@ -292,7 +292,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		ID:        gallery.UploadID(r.ID),
 		Domain:    domain,
 		Region:    u.o.Region,
-		Store:     chooseStore,
+		Store:     store,
 		Node:      u.o.Self,
 		Content:   kind,
 		Size:      r.Size,

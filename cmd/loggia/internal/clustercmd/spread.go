@@ -23,7 +23,8 @@ func storeSpreadCommand(env *cli.Env) *cobra.Command {
 		Use:   "spread REGION",
 		Short: "Rebalance a region's replicas over its stores",
 		Long: `Move replicas to stores that were added to a region. First the replicas of each version get separate stores and
-zones. Then whole images move to emptier stores, so that their versions still share data.
+zones. Then whole images move to stores that are emptier and have the free space, so that their versions still share
+data. No move takes a version away from a node that serves it.
 
 As in a drain, each replica stays readable until its new copy is complete, and its data stays until a remaining
 replica has been read back. The moves run on the servers and survive restarts.`,
@@ -63,6 +64,10 @@ replica has been read back. The moves run on the servers and survive restarts.`,
 		}
 		addMoves(&t, s.Moving, "moving")
 		addMoves(&t, s.Planned, "not started")
+		for _, name := range s.PartialStores {
+			env.UI.Warnf("not every node serves store %s/%s, which limits the moves to it; list it on all nodes of the region",
+				region, name)
+		}
 		switch {
 		case s.Error != "":
 			env.UI.Warnf("blocked: %s", s.Error)

@@ -156,7 +156,8 @@ func awaitStore(tx *state.Tx, r *gallery.Replica) {
 
 // bestStore picks one of the eligible stores, or returns nil. It prefers the zone with the fewest replicas of the disk,
 // then the store with the fewest, then a healthy store. Health comes after those so that a short outage does not put two
-// replicas on one store. Among equals, it prefers the store that has the image's other versions, then one with space.
+// replicas on one store. Among equals, it prefers a store that more nodes serve, unless the disk does not fit there. Then
+// it prefers the store that has the image's other versions, then one with space, then one that is not far smaller.
 func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
 	slot := k.Final().Slot
 	class := gallery.ClassStandard
@@ -199,10 +200,54 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 		}
 		return 1 + int(enoughSpace-spaceIn(view, s, k.Disk))
 	}
+	separation := func(a, b *gallery.Store) int {
+		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID])
+	}
+	candidates = keepBest(candidates, separation)
+	if apply.Knows(view, feature.StoreChoice) {
+		candidates = keepMostServed(view, k, candidates, related)
+	}
+	candidates = keepBest(candidates, func(a, b *gallery.Store) int { return rank(a) - rank(b) })
+	if apply.Knows(view, feature.StoreChoice) {
+		candidates = dropFarSmaller(candidates)
+	}
 	return slices.MinFunc(candidates, func(a, b *gallery.Store) int {
-		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID], rank(a)-rank(b),
-			cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Name, b.Name))
 	})
+}
+
+// keepBest removes all stores but those that come first in an order.
+func keepBest(stores []*gallery.Store, order func(a, b *gallery.Store) int) []*gallery.Store {
+	best := slices.MinFunc(stores, order)
+	return slices.DeleteFunc(stores, func(s *gallery.Store) bool { return order(s, best) > 0 })
+}
+
+// keepMostServed removes the stores that fewer nodes serve than one that can take the replica.
+func keepMostServed(view *state.View, k gallery.ReplicaKey, stores []*gallery.Store, related gallery.StoreID) []*gallery.Store {
+	needed := tightSpace
+	if outOfSpace(view, view.Replica(k)) {
+		needed = enoughSpace
+	}
+	most := 0
+	for _, s := range stores {
+		if s.State == gallery.StoreOK && (s.ID == related || spaceIn(view, s, k.Disk) >= needed) {
+			most = max(most, len(s.Nodes))
+		}
+	}
+	return slices.DeleteFunc(stores, func(s *gallery.Store) bool {
+		untracked := len(s.Nodes) == 0 // older cluster versions do not record which nodes serve a store
+		return !untracked && len(s.Nodes) < most
+	})
+}
+
+// dropFarSmaller removes the stores with less than half the free space of another. Smaller differences are ignored, so
+// that the choice does not change with each report.
+func dropFarSmaller(stores []*gallery.Store) []*gallery.Store {
+	var most int64
+	for _, s := range stores {
+		most = max(most, s.Capacity.Usable())
+	}
+	return slices.DeleteFunc(stores, func(s *gallery.Store) bool { return !s.Capacity.Fits(most / 2) })
 }
 
 // placeRegion revisits placement after a store of the region changed.

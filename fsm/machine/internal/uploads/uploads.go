@@ -50,17 +50,10 @@ func uploadOpen(e *apply.Entry, c *command.UploadOpen) (*command.UploadGranted, 
 		return nil, err
 	}
 
-	s := e.Store(c.Store)
-	if s == nil || s.Region != c.Region {
-		return nil, apply.Invalid(name, "store", "no store %s in region %q", c.Store, c.Region)
+	s, err := writableStore(e.View, c.ID, c.Store, c.Region)
+	if err != nil {
+		return nil, err
 	}
-	if s.State != gallery.StoreOK {
-		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is %s: %s", s.Name, s.State, s.Reason)
-	}
-	if s.Draining {
-		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is draining", s.Name)
-	}
-
 	if err := encryption.AssignUploadKey(e.Tx, c.Domain, c.Region); err != nil {
 		return nil, err
 	}
@@ -88,6 +81,21 @@ func uploadOpen(e *apply.Entry, c *command.UploadOpen) (*command.UploadGranted, 
 	return uploadGrant(e.View, row), nil
 }
 
+// writableStore returns a store if it can take an upload in the region.
+func writableStore(view *state.View, upload gallery.UploadID, id gallery.StoreID, region gallery.RegionName) (*gallery.Store, error) {
+	name := string(upload)
+	s := view.Store(id)
+	switch {
+	case s == nil || s.Region != region:
+		return nil, apply.Invalid(name, "store", "no store %s in region %q", id, region)
+	case s.State != gallery.StoreOK:
+		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is %s: %s", s.Name, s.State, s.Reason)
+	case s.Draining:
+		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is draining", s.Name)
+	}
+	return s, nil
+}
+
 func uploadGrant(view *state.View, u *gallery.Upload) *command.UploadGranted {
 	return &command.UploadGranted{Upload: *u, RepositoryEpoch: view.Repository(u.Repository()).Epoch}
 }
@@ -112,6 +120,16 @@ func uploadReopen(e *apply.Entry, c *command.UploadReopen) (*command.UploadGrant
 		Node:         c.Node,
 		Deadline:     e.Now().Add(c.Lease),
 		Predecessors: replicas.AppendEpoch(u.Claim.Predecessors, u.Claim.Epoch),
+	}
+	if c.Store != "" && c.Store != u.Store {
+		s, err := writableStore(e.View, c.ID, c.Store, u.Region)
+		if err != nil {
+			return nil, err
+		}
+		replicas.AbandonUpload(e.Tx, u) // in its old store; the row is replaced below
+		row.Store = s.ID
+		row.Slot = gallery.FirstSlot(s.Class)
+		row.Claim.Predecessors = nil
 	}
 	state.Put(e.Tx, &row)
 	replicas.RecordLease(e.Tx, row.Repository(), false)
