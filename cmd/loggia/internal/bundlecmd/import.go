@@ -77,7 +77,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		} else if options.Base, err = resolveBase(cmd, cl, base, ""); err != nil {
 			return err
 		}
-		v, err := b.Import(ctx, publishcmd.NewPublisher(env.UI, cl), options)
+		v, err := b.Import(ctx, publish.New(env.UI, cl), options)
 		if err != nil {
 			return err
 		}

@@ -15,9 +15,9 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/migrate"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -138,7 +138,7 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 	}
 	defer azure.Close()
 
-	m := migrate.Migration{Options: o.Options, Azure: azure, Publisher: publishcmd.NewPublisher(ui, cl), Note: ui.Notef}
+	m := migrate.Migration{Options: o.Options, Azure: azure, Publisher: publish.New(ui, cl), Note: ui.Notef}
 	plan, err := m.Plan(ctx)
 	if err != nil {
 		return err

@@ -76,7 +76,7 @@ downloads the file to compare it.`,
 			Member:   o.image.Member,
 			AsIs:     o.image.AsIs,
 		}
-		publisher := NewPublisher(env.UI, cl)
+		publisher := publish.New(env.UI, cl)
 		if o.fromDescriptor {
 			descriptor, err := fetchDescriptor(cmd.Context(), from)
 			if err != nil {
@@ -150,7 +150,7 @@ If the new version exists, the command succeeds only if it has the same content 
 			return err
 		}
 
-		v, err := NewPublisher(env.UI, cl).Copy(cmd.Context(), request, source, like)
+		v, err := publish.New(env.UI, cl).Copy(cmd.Context(), request, source, like)
 		if err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func awaitCreated(ctx context.Context, env *cli.Env, cl *client.Client, v publis
 	if err := statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal); err != nil {
 		return err
 	}
-	return NewPublisher(env.UI, cl).CheckNotReplaced(ctx, v.Version)
+	return publish.New(env.UI, cl).CheckNotReplaced(ctx, v.Version)
 }
 
 // copySource resolves SOURCE to one version. The definition is empty if the caller may not read it.

@@ -17,6 +17,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/replication"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -36,7 +37,7 @@ func Mirror(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			NewPublisher(env.UI, cl).CheckImportedFirmware(ctx, g, i, m.Version)
+			publish.New(env.UI, cl).CheckImportedFirmware(ctx, g, i, m.Version)
 			return showMirror(env.UI, m)
 		}),
 		onImage(env, "delete", "Delete a mirror and keep its versions", func(ctx context.Context, cl *client.Client, g, i string) error {
@@ -89,7 +90,7 @@ func mirrorCreate(env *cli.Env) *cobra.Command {
 			if dryRun {
 				return previewMirror(ctx, env.UI, cl, g, i, s)
 			}
-			m, err := NewPublisher(env.UI, cl).Mirror(ctx, g, i, s)
+			m, err := publish.New(env.UI, cl).Mirror(ctx, g, i, s)
 			if err != nil {
 				return err
 			}
@@ -219,7 +220,7 @@ func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v
 	if m.State == v1.MirrorCurrent && announced != "" && announced != m.Version && m.Offered != "" {
 		fmt.Fprintf(ui.Err, "the file has the content of version %s, so no version was added\n", m.Offered)
 	}
-	NewPublisher(ui, cl).CheckImportedFirmware(ctx, m.Gallery, m.Image, m.Version)
+	publish.New(ui, cl).CheckImportedFirmware(ctx, m.Gallery, m.Image, m.Version)
 
 	switch err := showMirror(ui, m); {
 	case err != nil:

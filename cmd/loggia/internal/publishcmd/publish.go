@@ -99,13 +99,13 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 			return err
 		}
 		defer publish.CloseSources(request.Sources)
-		if err := o.useDescriptor(cmd.Context(), NewPublisher(env.UI, cl), &request, request.Sources[0].Disk.Image.Descriptor); err != nil {
+		if err := o.useDescriptor(cmd.Context(), publish.New(env.UI, cl), &request, request.Sources[0].Disk.Image.Descriptor); err != nil {
 			return err
 		}
 		if !o.dryRun {
 			return PublishAndWait(cmd.Context(), env.UI, cl, request, goal)
 		}
-		estimate, err := NewPublisher(env.UI, cl).Estimate(cmd.Context(), request)
+		estimate, err := publish.New(env.UI, cl).Estimate(cmd.Context(), request)
 		if err != nil {
 			return err
 		}
@@ -119,11 +119,6 @@ const fromDescriptorHelp = "create a missing image definition with the OS, firmw
 // useDescriptor applies --from-descriptor to a request, and warns if the descriptor differs from the definition.
 func (o *Options) useDescriptor(ctx context.Context, p publish.Publisher, r *publish.Request, descriptor []byte) error {
 	return p.UseDescriptor(ctx, r, descriptor, o.fromDescriptor, publish.Attributes{})
-}
-
-// NewPublisher returns a publisher that shows its progress and warnings on standard error.
-func NewPublisher(ui *output.Printer, cl *client.Client) publish.Publisher {
-	return publish.New(ui, cl)
 }
 
 // NewRequest turns the flags into a publish request for the version n (gallery, image and version name). The caller
@@ -163,7 +158,7 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 }
 
 func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, r publish.Request, g replication.Goal) error {
-	v, err := NewPublisher(ui, cl).Publish(ctx, r)
+	v, err := publish.New(ui, cl).Publish(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -208,7 +203,7 @@ func DryRunUpdate(ctx context.Context, ui *output.Printer, cl *client.Client, n 
 	if err != nil {
 		return err
 	}
-	estimate, err := NewPublisher(ui, cl).EstimateUpdate(ctx, v, patch)
+	estimate, err := publish.New(ui, cl).EstimateUpdate(ctx, v, patch)
 	if err != nil {
 		return err
 	}

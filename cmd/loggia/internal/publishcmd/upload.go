@@ -64,7 +64,7 @@ func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file s
 	if err != nil {
 		return err
 	}
-	made, err := NewPublisher(env.UI, cl).Snapshot(ctx, s, group, publish.Source{LUN: gallery.LUNOS, Path: file, Disk: disk}, fresh)
+	made, err := publish.New(env.UI, cl).Snapshot(ctx, s, group, publish.Source{LUN: gallery.LUNOS, Path: file, Disk: disk}, fresh)
 	if err != nil {
 		return err
 	}

@@ -10,10 +10,10 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/connection"
 	"loggia/cmd/loggia/workflow/param"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/cmd/loggia/workflow/trust"
 	"loggia/gallery"
@@ -71,7 +71,7 @@ An encrypted version needs the key of its store's region, and an encryption set 
 		o.Subscription = stores.subscription
 		o.Galleries = args
 		o.Policy = verify.Policy
-		o.Publisher = publishcmd.NewPublisher(env.UI, cl)
+		o.Publisher = publish.New(env.UI, cl)
 		o.Publisher.Warn = nil // the publisher's warnings are meant for newly built images
 		o.Target = target{env.Conn, env.Conn.Scope.Subscription}
 		o.ResourceGroup = env.Conn.Scope.ResourceGroup

@@ -13,7 +13,6 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/rescue"
@@ -212,7 +211,7 @@ func (s subscriptions) Connect(subscription string) (publish.Publisher, rescue.T
 	if err != nil {
 		return publish.Publisher{}, nil, err
 	}
-	publisher := publishcmd.NewPublisher(s.env.UI, cl)
+	publisher := publish.New(s.env.UI, cl)
 	publisher.Warn = nil // the publisher's warnings are meant for newly built images
 	return publisher, target{s.env.Conn, subscription}, nil
 }
