@@ -14,6 +14,7 @@ import { galleryHeader, loadGallery } from './gallery.js';
 import { createCommand, nameField, platformFields, putImage } from './image-actions.js';
 
 const NEW_IMAGE = '';
+const MIN_INTERVAL = 60, MAX_INTERVAL = 90 * 86400; // seconds, as the cluster requires
 const MAX_WATCHED_IMPORTS = 10; // each takes a request per second
 
 /** @type {Record<string, Tone>} */
@@ -86,11 +87,8 @@ function imageFields(images) {
 
 /** @param {string} gallery @param {string[]} images to choose from @param {Mirror} [mirror] */
 function edit(gallery, images, mirror) {
-  /** Images that this dialog has created, for another attempt. @type {Map<string, Definition>} */
-  const created = new Map();
-  /** A refused mirror leaves no image, unless the user may not delete it. @param {string} name */
-  const removeCreated = (name) => created.has(name) &&
-    v1(resourcePath(gallery, name), { method: 'DELETE', etag: created.get(name)?.etag }).then(() => created.delete(name), () => false);
+  /** The commands of the images that this dialog has created. They stay after a refusal, since others may use them. @type {Set<string>} */
+  const created = new Set();
   confirmAction({
     title: mirror ? `Edit the mirror of ${gallery}/${mirror.image}` : `New mirror in ${gallery}`,
     text: 'Versions are added with your rights and the image’s defaults. Both origins must be in the nodes’ imports.allow. ' +
@@ -118,13 +116,15 @@ function edit(gallery, images, mirror) {
       if (mirror && settingsOf(await v1(mirrorPath(gallery, mirror.image))) !== settingsOf(mirror)) {
         throw new ApiError(412, 'The mirror has other settings now.');
       }
-      if (image === NEW_IMAGE && !created.has(name)) created.set(name, await putImage(gallery, values));
+      const intervalSeconds = parsePeriod(interval);
+      if (intervalSeconds < MIN_INTERVAL || intervalSeconds > MAX_INTERVAL) throw new Error('The interval must be between 1m and 90d.');
+      if (image === NEW_IMAGE && !created.has(createCommand(gallery, values))) {
+        await putImage(gallery, values);
+        created.add(createCommand(gallery, values));
+      }
       const body = { url, checksums, member, ...(removeKeyring ? { removeKeyring: true } : { keyring: keyring?.trim() ? keyring : undefined }),
-        intervalSeconds: parsePeriod(interval), location: mirror?.location };
-      await v1(mirrorPath(gallery, mirror?.image ?? (image || name)), { method: 'PUT', body }).catch(async (error) => {
-        if (error instanceof ApiError && error.status >= 400 && error.status < 500) await removeCreated(name);
-        throw error;
-      });
+        intervalSeconds, location: mirror?.location };
+      await v1(mirrorPath(gallery, mirror?.image ?? (image || name)), { method: 'PUT', body });
     },
   });
 }
