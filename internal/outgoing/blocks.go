@@ -109,12 +109,13 @@ func (f *Blocks) ReadAt(p []byte, off int64) (int, error) {
 // first fetched, and up to the given number of blocks are fetched ahead. The copy is dropped if other work needs its space,
 // and reads then fetch their blocks again. Call Keep before the first read.
 func (f *Blocks) Keep(ahead int) {
-	room, err := f.scratch.Room()
+	unused := Scratch{Dir: f.scratch.Dir} // the copy is optional, so it takes nothing from the disk cache
+	room, err := unused.Room()
 	keepFree := max(room, maxReserve)
 	if err != nil || f.size > min(room/2, 2*room-keepFree) {
 		return
 	}
-	if local, err := newLocalCopy(f.scratch, f.size, keepFree); err == nil {
+	if local, err := newLocalCopy(unused, f.size, keepFree); err == nil {
 		f.local.Store(local)
 		f.ahead.Store(int64(min(ahead, maxAhead)))
 	}
