@@ -49,7 +49,8 @@ type spaceGuard struct {
 }
 
 func (g *spaceGuard) Write(p []byte) (int, error) {
-	if g.unchecked += len(p); g.unchecked >= blockSize {
+	g.unchecked += len(p)
+	if g.unchecked >= blockSize {
 		g.unchecked = 0
 		if err := g.scratch.requireFree(g.keepFree); err != nil {
 			return 0, err
