@@ -59,12 +59,8 @@ func TestEveryWriteTwiceAndBesideARival(t *testing.T) {
 		if c.value("untested") != "" {
 			continue
 		}
-		began := time.Now()
 		if err := w.try(t.Context(), c); err != nil {
 			t.Errorf("loggia %s: %v", c.value("run"), err)
-		}
-		if took := time.Since(began); took > time.Second {
-			t.Logf("loggia %s took %s", c.value("run"), took)
 		}
 	}
 }
