@@ -1,6 +1,7 @@
 package retarget
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,11 +9,9 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/conditional"
 	"loggia/gallery"
 )
-
-// maxAttempts limits the updates of a resource that others keep changing.
-const maxAttempts = 5
 
 // CheckRemoval fails if the plan would delete completed replicas without permission. The cluster checks the same for
 // each version, but by then others may have lost the region.
@@ -75,7 +74,7 @@ func (c *Change) record(err error) error {
 }
 
 func (p *Plan) applyVersion(ctx context.Context, c *Change) error {
-	for attempt := 1; ; attempt++ {
+	return conditional.Retry(func() error {
 		v := c.Version
 		patch := p.request.classify(c)
 		if !c.pending() {
@@ -83,38 +82,40 @@ func (p *Plan) applyVersion(ctx context.Context, c *Change) error {
 		}
 		written, err := p.cl.PatchVersion(ctx, v.Gallery, v.Image, v.Name, patch, client.Precondition{IfMatch: v.ETag})
 		p.warn(v, written.Warnings)
-		outdated := errors.Is(err, gallery.ErrPrecondition) || errors.Is(err, gallery.ErrNotFound)
-		if !outdated || attempt == maxAttempts {
+		if !errors.Is(err, gallery.ErrPrecondition) && !errors.Is(err, gallery.ErrNotFound) {
 			return err
 		}
-		c.Version, err = p.cl.CurrentVersion(ctx, v.Gallery, v.Image, v.Name)
-		if errors.Is(err, gallery.ErrNotFound) {
+		current, readErr := p.cl.CurrentVersion(ctx, v.Gallery, v.Image, v.Name)
+		if errors.Is(readErr, gallery.ErrNotFound) {
 			c.MarkDeleted()
 			return nil
 		}
-		if err != nil {
-			return err
+		if readErr == nil {
+			c.Version = current
 		}
-	}
+		return cmp.Or(readErr, err)
+	})
 }
 
 // MarkDeleted records that retention or another user has deleted the version since it was selected.
 func (c *Change) MarkDeleted() { c.Action, c.Note = Skipped, "it was deleted" }
 
 func (p *Plan) applyDefault(ctx context.Context, c *Change) error {
-	for attempt := 1; ; attempt++ {
+	return conditional.Retry(func() error {
 		patch := p.request.classifyDefault(c)
 		if !c.pending() {
 			return nil
 		}
 		_, err := p.cl.PatchImage(ctx, c.image.Gallery, c.image.Name, patch, client.Precondition{IfMatch: c.image.ETag})
-		if !errors.Is(err, gallery.ErrPrecondition) || attempt == maxAttempts {
+		if !errors.Is(err, gallery.ErrPrecondition) {
 			return err
 		}
-		if c.image, err = p.cl.Image(ctx, c.image.Gallery, c.image.Name); err != nil {
-			return err
+		current, readErr := p.cl.Image(ctx, c.image.Gallery, c.image.Name)
+		if readErr == nil {
+			c.image = current
 		}
-	}
+		return cmp.Or(readErr, err)
+	})
 }
 
 // warn keeps each warning about the plan's region once.
