@@ -51,6 +51,20 @@ func isMislabeledGzip(body *bufio.Reader, urls ...string) bool {
 	return magic != [3]byte{0x1f, 0x8b, 8} // otherwise the server compressed the file once more
 }
 
+// Decode returns the file in a response for url, with the same bytes that Client would store. The request must have had
+// the header "Accept-Encoding: identity".
+func Decode(resp *http.Response, url string) (io.Reader, error) {
+	body := bufio.NewReaderSize(resp.Body, peekSize)
+	switch coding := contentCoding(resp); {
+	case coding == "" || coding == "gzip" && isMislabeledGzip(body, url, resp.Request.URL.String()):
+		return body, nil
+	case coding == "gzip":
+		return gzip.NewReader(body)
+	default:
+		return nil, fmt.Errorf("%w: Content-Encoding %.40q is not supported, only gzip", ErrContent, coding)
+	}
+}
+
 // copyDecoded writes at most limit decoded bytes of body to w.
 func copyDecoded(w io.Writer, body io.Reader, coding string, limit int64) (n int64, err error) {
 	if coding == "gzip" {

@@ -37,10 +37,10 @@ All formats of publish are supported. The node's imports configuration must allo
 an S3 bucket, use the URL of its storage account and --account. With --from-descriptor, or for a URL that
 ends in .ova, this machine also reads the start of the file, to compare its descriptor with the definition.
 
-Interrupting the wait does not stop the import. Run the same command again to keep waiting. A failed
-import is replaced by the next import, publish or copy to its name. If the version is complete, the command
-succeeds only if it has the same content and settings. Unless both imports have a --checksum, this machine
-downloads the file to compare it.`,
+Interrupting the wait does not stop the import. Run the same command again to keep waiting, or to retry
+a failed import. An import with another URL or other settings, a publish or a copy replaces a failed import.
+If the version is complete, the command succeeds only if it has the same content and settings. Unless both
+imports have a --checksum, this machine downloads the file to compare it.`,
 	}
 	input.AddImportFlags(cmd, &o.image)
 	f := cmd.Flags()
@@ -167,7 +167,7 @@ func awaitCreated(ctx context.Context, env *cli.Env, cl *client.Client, v publis
 	if err := statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal); err != nil {
 		return err
 	}
-	return publish.New(env.UI, cl).CheckNotReplaced(ctx, v.Version)
+	return publish.New(env.UI, cl).CheckNotReplaced(ctx, v)
 }
 
 // copySource resolves SOURCE to one version. The definition is empty if the caller may not read it.

@@ -2,12 +2,14 @@ package publish
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"path"
 	"strings"
 	"time"
 
 	"loggia/api/client"
+	"loggia/api/resource"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -74,8 +76,26 @@ func (o fromVersion) repeat(ctx context.Context, pl plan) (Result, error) {
 	if err := checkRepeats(have, want); err != nil {
 		return Result{}, err
 	}
+	if err := o.checkTarget(have, pl.image); err != nil {
+		return Result{}, err
+	}
 	pl.existing = &have
 	return o.cureRepeated(ctx, pl, o.request)
+}
+
+// checkTarget refuses a version v of image that cannot be a copy of the source. The cluster checks this only when it
+// creates a version.
+func (o fromVersion) checkTarget(v v1.Version, image v1.Image) error {
+	if o.source.Encrypted && v.EncryptionSet == "" {
+		return conflict(v, "is not encrypted, but the source is; a copy needs --encryption-set, and a number that has no disks yet")
+	}
+	traits := func(d v1.Image) resource.Traits {
+		return resource.Traits{OSType: d.OSType, OSState: d.OSState, Generation: d.HyperVGeneration, Architecture: d.Architecture}
+	}
+	if name, has, needs := traits(o.request.Definition).Contradiction(traits(image)); name != "" {
+		return conflict(v, fmt.Sprintf("the source has the %s %s, but this definition has %s; use another definition", name, has, needs))
+	}
+	return nil
 }
 
 // awaitCopy waits while an earlier copy may still be importing v, because the content is unknown until then. A copy
@@ -102,7 +122,12 @@ func (o fromVersion) awaitCopy(ctx context.Context, v v1.Version) (_ v1.Version,
 
 func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
 	cl, v := o.Client, pl.version
-	if err := o.discardFailedImport(ctx, pl.existing); err != nil {
+	if pl.existing != nil {
+		if err := o.checkTarget(v, pl.image); err != nil {
+			return v, err
+		}
+	}
+	if err := o.discardFailedImport(ctx, pl); err != nil {
 		return v, err
 	}
 

@@ -57,10 +57,14 @@ func (r Request) withDefaults(image v1.Image, connected string) v1.Version {
 	return v
 }
 
+func requiresEncryption(image v1.Image) bool {
+	return image.RequireEncryption != nil && *image.RequireEncryption
+}
+
 // review refuses the new version v if its image requires encryption and it has none, and warns of what it lacks
 // compared with the previous version.
 func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1.Image) error {
-	if image.RequireEncryption != nil && *image.RequireEncryption && v.EncryptionSet == "" {
+	if requiresEncryption(image) && v.EncryptionSet == "" {
 		return &gallery.Error{
 			Kind:     gallery.ErrNotAllowed,
 			Op:       "publish",

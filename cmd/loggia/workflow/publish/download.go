@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"loggia/internal/httpclient"
+	"loggia/internal/outgoing"
 )
 
 // downloadIdleTimeout ends a download whose server has sent nothing for this long.
@@ -16,12 +17,14 @@ const downloadIdleTimeout = time.Minute
 
 var errDownloadStalled = fmt.Errorf("the server has sent nothing for %v", downloadIdleTimeout)
 
-// download opens the URL of an import from this machine. Errors omit the URL, which may be secret.
+// download opens the URL of an import from this machine, and decodes it as a node does. Errors omit the URL, which may
+// be secret.
 func download(ctx context.Context, url string) (io.ReadCloser, error) {
 	req, err := http.NewRequest(http.MethodGet, url, nil)
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
+	req.Header.Set("Accept-Encoding", "identity")
 
 	web := http.Client{
 		Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
@@ -47,7 +50,16 @@ func download(ctx context.Context, url string) (io.ReadCloser, error) {
 		body.Close()
 		return nil, fmt.Errorf("the server responds with status %d", resp.StatusCode)
 	}
-	return body, nil
+	resp.Body = body
+	file, err := outgoing.Decode(resp, url)
+	if err != nil {
+		body.Close()
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{file, body}, nil
 }
 
 type downloadBody struct {

@@ -47,13 +47,19 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	if err := p.review(ctx, r, v, image); err != nil {
 		return v1.Estimate{}, err
 	}
+	if have != nil {
+		if err := p.checkReplaceable(ctx, *have); err != nil {
+			return v1.Estimate{}, err
+		}
+		p.warnOfLostSettings(*have, v)
+	}
 
 	request := v1.EstimateRequest{
 		Location:      v.Location,
 		EncryptionSet: v.EncryptionSet,
 		VersionPatch:  v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags},
 	}
-	return refineEstimate(ctx, p.Client, v, request, r.Bases, func(known *idset.Set, _ int64) (bytes int64, err error) {
+	missing := func(known *idset.Set, _ int64) (bytes int64, err error) {
 		for _, s := range r.Sources {
 			result, err := transfer.Run(ctx, discardingRemote{known}, s.Disk, p.transferOptions())
 			if err != nil {
@@ -62,6 +68,9 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 			bytes += result.SentStored
 		}
 		return bytes, nil
+	}
+	return estimateNew(v, have != nil, func(v v1.Version) (v1.Estimate, error) {
+		return refineEstimate(ctx, p.Client, v, request, r.Bases, missing)
 	})
 }
 

@@ -18,17 +18,21 @@ import (
 // Publish can, and joins a running import of the same source.
 func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (Result, error) {
 	r.Version.Imports = []v1.Import{from}
-	return p.ensure(ctx, r, fromURL{p, r, from})
+	result, err := p.ensure(ctx, r, fromURL{p, r, from})
+	result.checksum = checksum.WithAlgorithm(from.Checksum)
+	return result, err
 }
 
-// CheckNotReplaced fails if another job has created v anew. Call it after the wait for an import: the import may have
-// failed and been replaced before the wait saw it.
-func (p Publisher) CheckNotReplaced(ctx context.Context, v v1.Version) error {
+// CheckNotReplaced fails if another job has created the version again, or has retried it with another checksum. Call it after the
+// wait for an import: the import may have failed and been corrected before the wait saw it.
+func (p Publisher) CheckNotReplaced(ctx context.Context, result Result) error {
+	v := result.Version
 	if len(v.Imports) == 0 {
 		return nil
 	}
 	now, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
-	if err == nil && !now.Published.Equal(v.Published) {
+	asked, got := result.checksum, now.ImportedFile.Checksum
+	if err == nil && (!now.Published.Equal(v.Published) || asked != "" && got != "" && !strings.EqualFold(asked, got)) {
 		return conflict(v, "another job has replaced this import; repeat the command to compare the result with this source")
 	}
 	return err
@@ -42,31 +46,48 @@ type fromURL struct {
 }
 
 func (o fromURL) create(ctx context.Context, pl plan) (v1.Version, error) {
-	err := o.discardFailedImport(ctx, pl.existing)
-	if err == nil {
-		return o.Client.PutVersion(ctx, pl.version, client.Precondition{OnlyNew: true})
+	if err := o.discardFailedImport(ctx, pl); err != nil {
+		return pl.version, err
 	}
-	if errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrLocked) || errors.Is(err, gallery.ErrBlockedBeforeEOL) {
-		// The version has to stay, but an update still retries the same URL.
-		if v, failure := o.retry(ctx, *pl.existing); failure == nil {
-			return v, nil
-		}
-	}
-	return pl.version, err
+	return o.Client.PutVersion(ctx, pl.version, client.Precondition{OnlyNew: true})
 }
 
-// retry sends the source again for a version that has the requested settings. The cluster accepts only the version's
-// own source, and restarts the import if it has failed.
-func (o fromURL) retry(ctx context.Context, have v1.Version) (v1.Version, error) {
+// retry restarts the failed import pl.existing in place, so that it keeps its settings, channels and role assignments.
+// It returns false without an error if the request is a correction, which has to replace the version.
+func (o fromURL) retry(ctx context.Context, pl plan) (_ v1.Version, retried bool, _ error) {
+	have := *pl.existing
+	if checkSettings(have, o.request.Version, "") != nil || requiresEncryption(pl.image) && !have.Encrypted {
+		return have, false, nil
+	}
+	v, err := o.resend(ctx, have)
+	// A caller who may only add versions is forbidden any change, so the cluster does not say that the source differs.
+	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) {
+		return have, false, nil
+	}
+	return v, err == nil, err
+}
+
+// join succeeds if the running import of have is the requested one.
+func (o fromURL) join(ctx context.Context, have v1.Version) (v1.Version, error) {
 	if err := checkSettings(have, o.request.Version, "is already being imported"); err != nil {
 		return have, err
 	}
-	have.Imports = []v1.Import{o.source}
-	v, err := o.Client.PutVersion(ctx, have, client.Precondition{IfMatch: have.ETag})
+	v, err := o.resend(ctx, have)
+	if errors.Is(err, gallery.ErrLocked) {
+		return v, fmt.Errorf("%s is already being imported, and its source cannot be compared (loggia wait follows it): %w",
+			nameOf(have), err)
+	}
 	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrConflict) {
 		return v, unfinishedImport(have)
 	}
 	return v, err
+}
+
+// resend writes have with the requested source. Responses omit the URL, so only the cluster can compare it. It accepts
+// only the version's own URL, and restarts the import if it has failed.
+func (o fromURL) resend(ctx context.Context, have v1.Version) (v1.Version, error) {
+	have.Imports = []v1.Import{o.source}
+	return o.Client.PutVersion(ctx, have, client.Precondition{IfMatch: have.ETag})
 }
 
 func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
@@ -75,7 +96,7 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 		return Result{}, unfinishedImport(have)
 	}
 	if len(have.Imports) > 0 {
-		v, err := o.retry(ctx, have)
+		v, err := o.join(ctx, have)
 		return Result{Version: v, Existed: true}, err
 	}
 
@@ -98,6 +119,9 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 	switch {
 	case ctx.Err() != nil && err != nil:
 		return Result{}, ctx.Err()
+	case errors.Is(err, image.ErrChecksum):
+		return Result{}, conflict(have, fmt.Sprintf("already exists, and the source does not match --checksum (%v); "+
+			"check the checksum and the URL", err))
 	case err != nil && sameFile:
 		return Result{}, cannotCure(have, fmt.Sprintf("this machine cannot read the source (%v)", err))
 	case err != nil:

@@ -20,6 +20,7 @@ type jobs struct {
 	publish.Publisher
 	ctx   context.Context
 	web   string                                     // serves the files that local writes
+	gate  chan struct{}                              // see sourceServer
 	local func(name, content string) publish.Request // writes a file, and returns its publish as g/i/name
 	first v1.Version                                 // made from the file 1.0.0
 }
@@ -36,7 +37,15 @@ func (j jobs) url(file string) v1.Import {
 func (j jobs) imported(t *testing.T, r publish.Request, from v1.Import) v1.Version {
 	t.Helper()
 	result, err := j.Import(j.ctx, r, from)
-	v := result.Version
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j.awaitImport(t, result.Version)
+}
+
+func (j jobs) awaitImport(t *testing.T, v v1.Version) v1.Version {
+	t.Helper()
+	var err error
 	for err == nil && len(v.Disks) == 0 && !publish.FailedImport(v) {
 		if err = backoff.Sleep(j.ctx, 5*time.Millisecond); err == nil {
 			v, err = j.Client.Version(j.ctx, v.Gallery, v.Image, v.Name, "")
@@ -119,7 +128,7 @@ func (j jobs) testFailedImport(t *testing.T) {
 		if err != nil || !publish.SameContent(got.Version, j.first) || !got.ExcludeFromLatest || len(got.Tags) > 0 {
 			t.Errorf("%s: %+v, %v", number, got, err)
 		}
-		if err := j.CheckNotReplaced(j.ctx, failed); !errors.Is(err, gallery.ErrConflict) {
+		if err := j.CheckNotReplaced(j.ctx, publish.Result{Version: failed}); !errors.Is(err, gallery.ErrConflict) {
 			t.Errorf("%s: the first job gets %v", number, err)
 		}
 	}
@@ -151,6 +160,12 @@ func (j jobs) testRefused(t *testing.T) {
 	}
 	if _, err := j.Client.Gallery(j.ctx, "refused"); !errors.Is(err, gallery.ErrNotFound) {
 		t.Errorf("the gallery after a refusal that needs no upload: %v", err)
+	}
+
+	repeated := j.local("1.0.0", "a")
+	repeated.Bases = r.Bases
+	if _, err := j.Publish(j.ctx, repeated); err != nil {
+		t.Errorf("invalid base of a version that exists: %v", err)
 	}
 
 	r.Bases, r.Sources[0].Root = nil, "another digest"

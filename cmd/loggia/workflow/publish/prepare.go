@@ -30,7 +30,7 @@ func (p Publisher) prepare(ctx context.Context, r Request) (plan, error) {
 
 	v := r.withDefaults(found.image, cmp.Or(p.Client.AwayFrom(), found.connected))
 	err = cmp.Or(checkTargets(v, found.regions), checkVersion(v, r.Sources), checkAppSizes(v, r.Sources),
-		checkDefinition(r.definition()), checkBases(r.Bases))
+		checkDefinition(r.definition()))
 	if err == nil && r.Validate != nil {
 		err = r.Validate(v)
 	}
@@ -42,8 +42,11 @@ func (p Publisher) prepare(ctx context.Context, r Request) (plan, error) {
 // stay if the version is refused later, because other jobs may already use them. admit returns the version's ARM id.
 func (p Publisher) admit(ctx context.Context, r Request, pl plan) (id string, err error) {
 	v := pl.version
-	if pl.existing == nil && (len(r.Sources) > 0 || pl.image.Name == "") {
-		if err := p.checkPlacement(ctx, v, pl.upload); err != nil {
+	if err := checkBases(r.Bases); err != nil {
+		return "", err
+	}
+	if pl.existing != nil || len(r.Sources) > 0 || pl.image.Name == "" { // otherwise the refusal of the write costs nothing
+		if err := p.checkPlacement(ctx, pl); err != nil {
 			return "", err
 		}
 	}

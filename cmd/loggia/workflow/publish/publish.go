@@ -77,6 +77,8 @@ type Result struct {
 	// ReadableIn lists the regions that can read the version, if it already existed. It is empty while the first region
 	// is still receiving the version.
 	ReadableIn []string
+
+	checksum string // that an import has requested; responses omit it
 }
 
 // Publish uploads the sources and creates the version. It does not wait for replication.
@@ -96,7 +98,7 @@ type fromDisks struct {
 }
 
 func (o fromDisks) create(ctx context.Context, pl plan) (v1.Version, error) {
-	if err := o.discardFailedImport(ctx, pl.existing); err != nil {
+	if err := o.discardFailedImport(ctx, pl); err != nil {
 		return pl.version, err
 	}
 	o.checkFirmware(ctx, o.request)

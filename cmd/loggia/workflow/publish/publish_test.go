@@ -33,7 +33,8 @@ func TestPublisher(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	files := t.TempDir()
-	web := httptest.NewServer(http.FileServer(http.Dir(files)))
+	gate := make(chan struct{})
+	web := httptest.NewServer(sourceServer(files, gate))
 	defer web.Close()
 	must := func(err error) {
 		t.Helper()
@@ -86,10 +87,15 @@ func TestPublisher(t *testing.T) {
 			t.Errorf("other content: %v after %d bytes", err, sent)
 		}
 
-		j := jobs{Publisher: p, ctx: ctx, web: web.URL, local: request, first: v.Version}
+		j := jobs{Publisher: p, ctx: ctx, web: web.URL, gate: gate, local: request, first: v.Version}
 		t.Run("import", j.testImport)
 		t.Run("copy", j.testCopy)
 		t.Run("failed import", j.testFailedImport)
+		t.Run("retried import", j.testRetriedImport)
+		t.Run("lost settings", j.testLostSettings)
+		t.Run("kept failed import", j.testKeptFailedImport)
+		t.Run("encoded source", j.testEncodedSource)
+		t.Run("copy onto the same bytes", j.testCopyOntoSameBytes)
 		t.Run("overtaken", j.testOvertaken)
 		t.Run("refused", j.testRefused)
 		return nil

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 
-	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
 	transfer "loggia/transfer/publish"
@@ -47,8 +46,16 @@ func (p Publisher) createOrRepeat(ctx context.Context, r Request, pl plan, from 
 			return result, err
 		}
 		if !FailedImport(*have) {
+			if err := checkBases(r.Bases); err != nil {
+				p.warn(fmt.Sprintf("%v; it is ignored, because %s already exists", err, nameOf(*have)))
+			}
 			pl.upload.Target = have.ID
 			return from.repeat(ctx, pl)
+		}
+		if source, ok := from.(fromURL); ok {
+			if v, retried, err := source.retry(ctx, pl); retried || err != nil {
+				return Result{Version: v}, err
+			}
 		}
 	}
 	if pl.upload.Target, err = p.admit(ctx, r, pl); err == nil {
@@ -74,29 +81,6 @@ func (p Publisher) lostRace(ctx context.Context, pl plan, failure error) bool {
 		return now != nil
 	}
 	return now.ETag != before.ETag || !slices.Equal(now.Imports, before.Imports) // an import ends without a new etag
-}
-
-// FailedImport reports whether v is only what a failed import has left. A new version can take its place.
-func FailedImport(v v1.Version) bool { return len(v.Disks) == 0 && hasFailedImport(v) }
-
-func hasFailedImport(v v1.Version) bool {
-	return slices.ContainsFunc(v.Imports, func(i v1.Import) bool { return i.Reason != "" })
-}
-
-// discardFailedImport frees the name of a failed import, unless another job has retried it. failed may be nil.
-func (p Publisher) discardFailedImport(ctx context.Context, failed *v1.Version) error {
-	if failed == nil {
-		return nil
-	}
-	unchanged := client.Precondition{IfMatch: failed.ETag}
-	err := p.Client.DiscardFailedImport(ctx, failed.Gallery, failed.Image, failed.Name, unchanged)
-	if errors.Is(err, client.ErrOldNode) || errors.Is(err, gallery.ErrNotAllowed) { // the cluster is not upgraded yet
-		err = p.Client.DeleteVersion(ctx, failed.Gallery, failed.Image, failed.Name, unchanged)
-	}
-	if err != nil {
-		return fmt.Errorf("cannot replace the failed import of %s: %w", nameOf(*failed), err)
-	}
-	return nil
 }
 
 func conflict(v v1.Version, message string) error {

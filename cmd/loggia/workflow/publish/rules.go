@@ -166,15 +166,18 @@ func refused(err error) bool {
 }
 
 // checkPlacement asks the cluster whether it would place a version's replicas. Opening an upload checks only its own region.
-func (p Publisher) checkPlacement(ctx context.Context, v v1.Version, upload v1.UploadRequest) error {
+func (p Publisher) checkPlacement(ctx context.Context, pl plan) error {
+	v := pl.version
 	if v.App != nil { // an estimate cannot describe an application
 		return nil
 	}
-	if upload.Location == "" && len(v.TargetRegions) == 1 && v.TargetRegions[0] == (v1.TargetRegion{Name: v.Location}) {
+	if pl.upload.Location == "" && len(v.TargetRegions) == 1 && v.TargetRegions[0] == (v1.TargetRegion{Name: v.Location}) {
 		return nil
 	}
-	_, err := p.Client.Estimate(ctx, v.Gallery, v.Image, v.Name,
-		v1.EstimateRequest{Location: v.Location, VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions}})
+	_, err := estimateNew(v, pl.existing != nil, func(v v1.Version) (v1.Estimate, error) {
+		return p.Client.Estimate(ctx, v.Gallery, v.Image, v.Name,
+			v1.EstimateRequest{Location: v.Location, VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions}})
+	})
 	if !refused(err) { // older nodes lack the route, and the write is checked anyway
 		return nil
 	}

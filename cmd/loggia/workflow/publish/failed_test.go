@@ -1,0 +1,193 @@
+package publish_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"crypto/sha512"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"strings"
+	"testing"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/arm"
+	"loggia/cmd/loggia/workflow/publish"
+	"loggia/gallery"
+)
+
+func firstDisk() []byte { return bytes.Repeat([]byte("a"), 1<<20) }
+
+func gzipped(data []byte) []byte {
+	var out bytes.Buffer
+	w := gzip.NewWriter(&out)
+	w.Write(data)
+	w.Close()
+	return out.Bytes()
+}
+
+// sourceServer serves the files in dir. It sends firstDisk with gzip below /encoded, and at /gated once gate is closed.
+// /stalled never responds.
+func sourceServer(dir string, gate <-chan struct{}) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/gated", func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-gate:
+			w.Write(firstDisk())
+		case <-r.Context().Done():
+		}
+	})
+	mux.Handle("/", http.FileServer(http.Dir(dir)))
+	mux.HandleFunc("/stalled", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	mux.HandleFunc("/encoded/", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Encoding", "gzip")
+		w.Write(gzipped(firstDisk()))
+	})
+	return mux
+}
+
+func (j jobs) put(t *testing.T, id, apiVersion string, body any) string {
+	t.Helper()
+	if _, err := j.Client.ARM(j.ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: apiVersion, Body: body}, nil); err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+func (j jobs) lock(t *testing.T, v v1.Version, level string) {
+	j.put(t, v.ID+arm.LocksPath+"/keep", arm.LockAPIVersion, map[string]any{"properties": map[string]string{"level": level}})
+}
+
+func (j jobs) encryptionSet(t *testing.T) string {
+	set := arm.EncryptionSet{Location: "west"}
+	if err := set.SetKey("k"); err != nil {
+		t.Fatal(err)
+	}
+	group, _, _ := strings.Cut(j.first.ID, "/galleries/")
+	return j.put(t, group+"/diskEncryptionSets/k", arm.EncryptionSetAPIVersion, set)
+}
+
+// failProtected leaves a failed import that is encrypted, excluded from latest and tagged.
+func (j jobs) failProtected(t *testing.T, number string, from v1.Import) v1.Version {
+	r := named(number)
+	r.Version.EncryptionSet, r.Version.ExcludeFromLatest = j.encryptionSet(t), true
+	r.Version.Tags = map[string]string{"hold": "1"}
+	return j.imported(t, r, from)
+}
+
+func (j jobs) testRetriedImport(t *testing.T) {
+	failed := j.failProtected(t, "7.0.0", j.url("late"))
+	j.local("late", "a")
+	got := j.imported(t, named("7.0.0"), j.url("late"))
+	if len(got.Disks) == 0 || !got.Published.Equal(failed.Published) || !got.Encrypted || !got.ExcludeFromLatest || len(got.Tags) == 0 {
+		t.Errorf("unchanged retry: %+v", got)
+	}
+
+	// The channel is set while the first attempt waits for its source.
+	from := j.url("gated")
+	from.Checksum = fmt.Sprintf("%064d", 1)
+	first, err := j.Import(j.ctx, named("7.0.1"), from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = j.Client.SetChannel(j.ctx, "g", "i", "test", v1.ChannelRequest{Version: "7.0.1"}, client.Precondition{})
+	close(j.gate)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.awaitImport(t, first.Version)
+	if _, err := j.Estimate(j.ctx, j.local("7.0.1", "a")); !errors.Is(err, gallery.ErrInUse) {
+		t.Errorf("dry run over a failed import on a channel: %v", err)
+	}
+	from.Checksum = fmt.Sprintf("%x", sha256.Sum256(firstDisk()))
+	if got := j.imported(t, named("7.0.1"), from); !publish.SameContent(got, j.first) {
+		t.Errorf("corrected checksum on a channel: %+v", got)
+	}
+	if err := j.CheckNotReplaced(j.ctx, first); !errors.Is(err, gallery.ErrConflict) {
+		t.Errorf("the job with the wrong checksum gets %v", err)
+	}
+}
+
+func (j jobs) testLostSettings(t *testing.T) {
+	j.failProtected(t, "7.1.0", j.url("missing"))
+	var warnings string
+	j.Warn = func(message string) { warnings += message + "\n" }
+	j.imported(t, named("7.1.0"), j.url("1.0.0"))
+	for _, want := range []string{"is not encrypted, unlike the failed import", "can become latest"} {
+		if !strings.Contains(warnings, want) {
+			t.Errorf("no warning %q in %q", want, warnings)
+		}
+	}
+}
+
+func (j jobs) testKeptFailedImport(t *testing.T) {
+	failed := j.imported(t, named("7.2.0"), j.url("missing"))
+	premium := named("7.2.0")
+	premium.Version.TargetRegions = []v1.TargetRegion{{Name: "west", ReplicaCount: 1, StorageClass: "Premium_LRS"}}
+	if _, err := j.Import(j.ctx, premium, j.url("1.0.0")); !errors.Is(err, gallery.ErrInvalid) {
+		t.Errorf("a storage class that the region lacks: %v", err)
+	}
+	if _, err := j.Client.Version(j.ctx, "g", "i", "7.2.0", ""); err != nil {
+		t.Fatalf("the failed import after a refused correction: %v", err)
+	}
+
+	r := j.local("7.2.0", "a")
+	if _, err := j.Estimate(j.ctx, r); err != nil {
+		t.Errorf("dry run: %v", err)
+	}
+	j.lock(t, failed, "CanNotDelete")
+	_, dryRun := j.Estimate(j.ctx, r)
+	if _, err := j.Publish(j.ctx, r); !errors.Is(err, gallery.ErrLocked) || !errors.Is(dryRun, gallery.ErrLocked) {
+		t.Errorf("with a lock: %v, and the dry run: %v", err, dryRun)
+	}
+
+	running, err := j.Import(j.ctx, named("7.2.1"), j.url("stalled"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.lock(t, running.Version, "ReadOnly")
+	if _, err := j.Import(j.ctx, named("7.2.1"), j.url("stalled")); !errors.Is(err, gallery.ErrLocked) {
+		t.Errorf("joining under a lock: %v", err)
+	}
+}
+
+// The second checksum has another algorithm, so the repeat downloads the file.
+func (j jobs) testEncodedSource(t *testing.T) {
+	for number, c := range map[string]struct {
+		name string
+		file []byte
+	}{
+		"7.3.0": {"encoded/disk.gz", gzipped(firstDisk())},
+		"7.3.1": {"encoded/disk.raw", firstDisk()},
+	} {
+		from := j.url(c.name)
+		from.AsIs = path.Ext(c.name) == ".raw"
+		from.Checksum = fmt.Sprintf("%x", sha256.Sum256(c.file))
+		if v := j.imported(t, named(number), from); len(v.Disks) == 0 {
+			t.Fatalf("%s: %+v", c.name, v.Imports)
+		}
+		from.Checksum = fmt.Sprintf("%x", sha512.Sum512(c.file))
+		if _, err := j.Import(j.ctx, named(number), from); err != nil {
+			t.Errorf("%s: %v", c.name, err)
+		}
+		from.Checksum = fmt.Sprintf("%0128d", 1)
+		if _, err := j.Import(j.ctx, named(number), from); !strings.Contains(fmt.Sprint(err), "does not match --checksum") {
+			t.Errorf("%s with a wrong checksum: %v", c.name, err)
+		}
+	}
+}
+
+func (j jobs) testCopyOntoSameBytes(t *testing.T) {
+	encrypted := j.first
+	encrypted.Encrypted = true
+	if _, err := j.Copy(j.ctx, named("1.0.0"), encrypted, v1.Image{}); !errors.Is(err, gallery.ErrConflict) {
+		t.Errorf("encrypted source: %v", err)
+	}
+	windows := v1.Image{OSType: "Windows", OSState: "Generalized", HyperVGeneration: "V2", Architecture: "x64"}
+	if _, err := j.Copy(j.ctx, named("1.0.0"), j.first, windows); !errors.Is(err, gallery.ErrConflict) {
+		t.Errorf("other OS type: %v", err)
+	}
+}
