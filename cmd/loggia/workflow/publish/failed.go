@@ -69,15 +69,22 @@ func excludedIn(v v1.Version, region string) bool {
 	return v.ExcludeFromLatest
 }
 
-// checkReplaceable tells a dry run whether a channel or a lock would keep a failed import. It ignores the locks that the
+// checkReplaceable tells a dry run whether a channel or a lock would keep a failed import. It ignores those that the
 // caller may not list.
 func (p Publisher) checkReplaceable(ctx context.Context, failed v1.Version) error {
-	if len(failed.Channels) > 0 {
-		return cannotReplace(failed, &gallery.Error{
-			Kind:    gallery.ErrInUse,
-			Message: "it is on channel " + failed.Channels[0].Name + "; move or delete the channel first",
-		})
+	channels, err := p.Client.Channels(ctx, failed.Gallery, failed.Image)
+	if err != nil && !errors.Is(err, gallery.ErrForbidden) {
+		return err
 	}
+	for _, c := range channels.Value {
+		if slices.ContainsFunc(c.Regions, func(r v1.ChannelRegion) bool { return r.Pending == failed.Name }) {
+			return cannotReplace(failed, &gallery.Error{
+				Kind:    gallery.ErrInUse,
+				Message: "it is on channel " + c.Name + "; move or delete the channel first",
+			})
+		}
+	}
+
 	path := failed.ID + arm.LocksPath
 	locks, err := client.ARMList[arm.ManagementLock](ctx, p.Client, client.ARMRequest{Path: path, APIVersion: arm.LockAPIVersion})
 	if errors.Is(err, gallery.ErrForbidden) {

@@ -61,7 +61,8 @@ func (o fromURL) retry(ctx context.Context, pl plan) (_ v1.Version, retried bool
 	}
 	v, err := o.resend(ctx, have)
 	// A caller who may only add versions is forbidden any change, so the cluster does not say that the source differs.
-	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) {
+	// With an account, the refusal may concern the account instead, and would then also stop the replacement.
+	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) && o.source.Account == "" {
 		return have, false, nil
 	}
 	return v, err == nil, err
