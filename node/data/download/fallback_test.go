@@ -36,6 +36,11 @@ func TestRandomReadsFallBackToAGoodReplica(t *testing.T) {
 	options := serve.Options{Pool: view.Pool, Decoder: view.Decoder}
 	sources := []replicate.Source{corruptSource{}, replicate.OneByOne(serve.Local{View: view, Options: options})}
 	z := newZones(t, 0)
+	t.Cleanup(func() { // a fetch outlives the read that started it, and uses the region's buffers
+		for range cap(z.reader.fallbacks) {
+			z.reader.fallbacks <- struct{}{}
+		}
+	})
 	z.reader.o.Fallbacks = holders(sources)
 	local := &replicaSet{reader: z.reader, disk: z.disk} // its stores hold other content
 	root, err := manifest.Open(t.Context(), local, published.Root)
