@@ -58,6 +58,9 @@ func VersionNeeds(v *View, image *gallery.Image, region gallery.RegionName, now 
 
 // removal returns why the policy takes a version from a region once the newer versions are complete, or "".
 func (r *Retention) removal(row *gallery.ImageVersion, region gallery.RegionName) string {
+	if r.view.ExpiryHold() != nil {
+		return ""
+	}
 	action, reason := r.rule(row, r.rankingOf(r.classOf(row)).all)
 	if action == gallery.RetentionKeep || action == gallery.RetentionShrink && (region == row.Location || !r.healthyAtHome(row)) {
 		return ""

@@ -127,6 +127,12 @@ func TestNewSiteGetsTheVersionsThatMatter(t *testing.T) {
 	wantAdded("1.0.1 1.0.2 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")
 	c.ok(t, "retention", "set", "g/i", "--keep", "1")
 	wantTexts(t, c.ok(t, "replicate", "g/i", "--add-region", "b", "--dry-run"), "retention would remove it: not among the newest 1")
+	c.ok(t, "operator", "expiry", "hold", "review")
+	wantAdded("1.0.1 1.0.2 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")
+	c.ok(t, "operator", "expiry", "resume")
+	c.ok(t, "lock", "create", "keep", "g/i/1.0.1", "--level", "ReadOnly")
+	c.fails(t, 5, []string{"g/i/1.0.1", "rollback target of channel stable"}, "replicate", "g/i", "--add-region", "b", "--dry-run")
+	c.ok(t, "lock", "delete", "keep", "g/i/1.0.1")
 	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6 2.0.0", "g/i")
 	wantAdded("", "g/i")
 	for _, d := range read[v1.Retention](t, c.user, "retention", "show", "g/i").Versions {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"loggia/api/client"
@@ -47,6 +48,7 @@ type Change struct {
 	Version  v1.Version `json:"-"`
 	image    v1.Image
 	released bool   // an alias names it, or is moving to it
+	need     string // why the cluster needs it, such as for a rollback
 	skip     string // why it does not get the region, although the request covers it
 	err      error
 }
@@ -55,8 +57,22 @@ func (c *Change) pending() bool { return c.Action == Add || c.Action == Update |
 
 func (c *Change) refuse(err error) {
 	c.Action = Refused
+	if c.need != "" && !c.released {
+		err = fmt.Errorf("%w; the region needs it (%s)", err, c.need)
+	}
 	c.Note = err.Error()
 	c.err = err
+}
+
+// stage orders the releases before their fallbacks, and those before the other versions.
+func (c *Change) stage() int {
+	switch {
+	case c.released:
+		return 0
+	case c.need != "":
+		return 1
+	}
+	return 2
 }
 
 // Plan lists the changes in the order in which they are made.
@@ -96,15 +112,7 @@ func Read(ctx context.Context, cl *client.Client, r Request) (*Plan, error) {
 	}
 
 	// Releases arrive first and leave last, so that the region's hosts never switch to an older version in between.
-	var releases, rest []*Change
-	for _, c := range p.Versions {
-		if c.released {
-			releases = append(releases, c)
-		} else {
-			rest = append(rest, c)
-		}
-	}
-	copy(p.Versions, append(releases, rest...))
+	slices.SortStableFunc(p.Versions, func(a, b *Change) int { return a.stage() - b.stage() })
 	if r.Remove {
 		slices.Reverse(p.Versions)
 	}

@@ -81,7 +81,9 @@ func (r Request) selectNeeded(all, plain []*Change, evaluation []v1.VersionNeed)
 		named[c] = true
 	}
 	for _, c := range all {
-		switch n, exists := needs[c.Version.Name]; {
+		n, exists := needs[c.Version.Name]
+		c.need = n.Needed
+		switch {
 		case !exists || !wanted[n.Version] && !named[c]:
 			continue
 		case !wanted[n.Version]:
