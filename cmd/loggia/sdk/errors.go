@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"errors"
 
 	"loggia/cmd/loggia/workflow/exit"
 )
@@ -45,6 +46,9 @@ func (t terms) explain(ctx context.Context, err error) error {
 	// A request that ctx has cut short can fail in many ways. The two kinds below are never such a consequence.
 	if ctx.Err() != nil && e.kind != ErrUsage && e.kind != ErrReplication {
 		e.kind, e.ended = ErrInterrupted, ctx.Err()
+	}
+	if e.kind == ErrFailed && errors.Is(err, context.DeadlineExceeded) { // Explain does not get the call's context
+		e.kind = ErrInterrupted
 	}
 	return e
 }

@@ -154,4 +154,7 @@ func TestEachExitCodeHasOneKind(t *testing.T) {
 			}
 		}
 	}
+	if code := ExitCode(Explain(context.DeadlineExceeded)); code != 130 {
+		t.Errorf("an expired deadline has the exit code %d", code)
+	}
 }
