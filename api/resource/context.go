@@ -13,6 +13,7 @@ type Caller struct {
 	RequestID string             // idempotency key: a repeated request gets the first result
 	Principal string             // recorded as the author of writes
 	Region    gallery.RegionName // of the node that received the request
+	Node      gallery.NodeID     // that serves the request; empty for work that no request started
 	Home      gallery.RegionName // the caller's own region, if it is known; it differs from Region after a failover
 }
 

@@ -67,7 +67,8 @@ type Store struct {
 	capacity blobstore.Capacity // the result of the last successful poll
 	checked  time.Time
 	pending  int64 // bytes of puts in progress, which capacity may or may not include
-	written  int64 // bytes of puts that have ended since that poll began
+	written  int64 // bytes of all puts that have ended
+	included int64 // the value of written when that poll began
 	reserved int64 // >= 0
 	denied   int64 // size of the last write that the floor refused; 0 once it would fit
 	refused  error // an ErrFull that the store returned since the last poll
@@ -118,7 +119,7 @@ func (s *Store) Check(ctx context.Context) State {
 		s.err = err
 		if err == nil {
 			s.capacity = c
-			s.written -= before // writes that finished during this poll still count until the next one
+			s.included = before // writes that finished during this poll still count until the next one
 			s.refused = nil
 		}
 	})
@@ -200,7 +201,7 @@ func (s *Store) atFloorLocked() bool {
 func (s *Store) roomLocked() int64 { return s.freeLocked() - s.o.Floor }
 
 // freeLocked returns a lower bound of the free space.
-func (s *Store) freeLocked() int64 { return s.capacity.Free - s.written - s.pending }
+func (s *Store) freeLocked() int64 { return s.capacity.Free - (s.written - s.included) - s.pending }
 
 func (s *Store) stateLocked() State {
 	st := State{

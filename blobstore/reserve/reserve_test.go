@@ -70,6 +70,23 @@ func TestFullBeforeTheDiskIs(t *testing.T) {
 	want(t, s, OK)
 }
 
+func TestSpaceIsMeasuredAgainBeforeARefusal(t *testing.T) {
+	now := time.Now()
+	s := New(memory.New(nil, 1000), Options{Floor: 300, Now: func() time.Time { return now }})
+	s.Check(t.Context())
+	if err := errors.Join(s.Put(t.Context(), "a", make([]byte, 500)), s.Delete(t.Context(), "a")); err != nil {
+		t.Fatal(err)
+	}
+	now = now.Add(maxRefusalAge)
+	if err := s.Put(t.Context(), "b", make([]byte, 500)); err != nil {
+		t.Errorf("into freed space: %v", err)
+	}
+	now = now.Add(maxRefusalAge)
+	if err := s.Put(t.Context(), "c", make([]byte, 201)); !errors.Is(err, blobstore.ErrFull) {
+		t.Errorf("into the floor: got %v, want ErrFull", err)
+	}
+}
+
 func TestReservations(t *testing.T) {
 	s := New(memory.New(nil, 1000), Options{Floor: 100})
 	s.Check(t.Context())

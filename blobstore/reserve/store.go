@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"loggia/blobstore"
 )
@@ -48,7 +49,11 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s %s: %w", op, key, err)
 	}
-	if err := s.claim(n, ctx.Value(floorAccessKey{}) != nil); err != nil {
+	useFloor := ctx.Value(floorAccessKey{}) != nil
+	if !useFloor && s.needsPoll(n) {
+		s.Check(ctx)
+	}
+	if err := s.claim(n, useFloor); err != nil {
 		return fmt.Errorf("%s %s: %w", op, key, err)
 	}
 	err := call()
@@ -62,6 +67,17 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 		}
 	})
 	return err
+}
+
+// maxRefusalAge is how old a poll may be for the floor to refuse a write by it.
+const maxRefusalAge = time.Second
+
+// needsPoll reports whether the floor would refuse n bytes by an old poll. Space may have been freed since.
+func (s *Store) needsPoll(n int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.refused == nil && s.err == nil && s.capacity.Known && n > s.roomLocked() &&
+		s.o.Now().Sub(s.checked) >= maxRefusalAge
 }
 
 // claim counts n bytes before they are written, so that concurrent puts also respect the floor.

@@ -145,6 +145,31 @@ func TestReplicaThatDoesNotFitGoesToAStoreWithSpace(t *testing.T) {
 	r.wantPlaced(k, store(7), gallery.ReplicaUnknown)
 }
 
+func TestReplicasShareAStoreIfTheOtherHasNoSpace(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	r.addStore(7, "1")
+	report := func(free int64) {
+		r.do(&command.StoreSetState{ID: store(7), State: gallery.StoreOK, Capacity: gallery.Capacity{Total: 1 << 40, Free: free}})
+	}
+	second := func(n int) gallery.ReplicaKey {
+		k := key(r.publish(n, 1), "a", 2)
+		v := version(n, k.Disk, "a", "a")
+		v.Publishing.TargetRegions[0].ReplicaCount = 2
+		r.do(&command.VersionPut{Version: v})
+		return k
+	}
+	report(1)
+	r.wantPlaced(second(1), store(1), gallery.ReplicaUnknown)
+
+	report(1 << 30)
+	k := second(2)
+	r.wantPlaced(k, store(7), gallery.ReplicaUnknown)
+	report(1)
+	r.do(&command.ReplicaFail{Replica: k, Final: true, Reason: gallery.ReasonStoreFull})
+	r.wantPlaced(k, store(1), gallery.ReplicaUnknown)
+}
+
 func TestDrainPrefersALargeStoreThatAllNodesServe(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b")

@@ -122,7 +122,7 @@ func Forwarded(clients http.Handler) http.Handler {
 // caller adds the principal, the idempotency key and the receiving region to the request's context.
 func (rt *Router) caller(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c := resource.Caller{Region: rt.o.Region}
+		c := resource.Caller{Region: rt.o.Region, Node: rt.o.Self}
 		p, ok := authn.From(r.Context())
 		if ok {
 			c.Principal = p.Actor()

@@ -85,7 +85,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 
 		e.Bytes = missing
 		e.UpperBound = old != nil
-		e.Bases = s.basesIn(ctx, v, ref.ImageRef, encryptionSet, region)
+		e.Bases = s.basesIn(ctx, v, ref.ImageRef, encryptionSet, region, e.Upload)
 		if n, ok := request.Bytes[e.Region]; n < 0 {
 			return out, errorf(gallery.ErrInvalid, "bytes: %d for region %s must not be negative", n, region)
 		} else if ok {
@@ -153,8 +153,10 @@ func missingBytes(v *state.View, row *gallery.ImageVersion, region gallery.Regio
 }
 
 // basesIn names the newest readable versions in a region that have the same encryption set, and so can share data.
+// An upload shares data only within one store, which is that of the newest such version that it can write to.
 func (s *Usage) basesIn(ctx context.Context, v *state.View, image gallery.ImageRef, encryptionSet string,
-	region gallery.RegionName) (names []string) {
+	region gallery.RegionName, upload bool) (names []string) {
+	var chosen gallery.StoreID
 	for _, base := range slices.Backward(v.Versions(image)) {
 		if _, complete := missingBytes(v, base, region); !complete ||
 			!strings.EqualFold(base.EncryptionSetID(gallery.LUNOS), encryptionSet) {
@@ -163,12 +165,35 @@ func (s *Usage) basesIn(ctx context.Context, v *state.View, image gallery.ImageR
 		if s.o.Access.Allowed(ctx, versionTypeOf(image)+"/read", base.Scope(), base.Ref.String()) != nil {
 			break
 		}
+		if upload {
+			store := uploadStoreBeside(v, base, region, resource.CallerOf(ctx).Node)
+			if chosen = cmp.Or(chosen, store); store == "" || store != chosen {
+				continue
+			}
+		}
 		names = append(names, base.Ref.String())
 		if len(names) == estimateBases {
 			break
 		}
 	}
 	return names
+}
+
+// uploadStoreBeside returns the store in which an upload through a node would share data with a version, if any.
+func uploadStoreBeside(v *state.View, base *gallery.ImageVersion, region gallery.RegionName, node gallery.NodeID) gallery.StoreID {
+	for _, d := range base.Disks {
+		r := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: region, Slot: gallery.FirstSlot(gallery.ClassStandard)})
+		if r != nil && r.Whole() && takesUploads(v.Store(r.Store), node) {
+			return r.Store
+		}
+	}
+	return ""
+}
+
+// takesUploads reports whether a node can start an upload in a store. Older cluster versions do not record its nodes.
+func takesUploads(s *gallery.Store, node gallery.NodeID) bool {
+	return s != nil && s.State == gallery.StoreOK && !s.Draining &&
+		(node == "" || len(s.Nodes) == 0 || slices.Contains(s.Nodes, node))
 }
 
 // estimateTimes sets the time of each region that a limit applies to. Each region reads from all sources at once,

@@ -218,7 +218,7 @@ func (l *layout) betterStores(r *placedReplica) []*loadedStore {
 // separate moves replicas away from others of their disk, the highest slots first.
 func (l *layout) separate() (changed bool) {
 	for _, r := range slices.Backward(l.replicas) {
-		candidates := slices.DeleteFunc(l.betterStores(r), func(s *loadedStore) bool { return !s.fits(r) })
+		candidates := slices.DeleteFunc(l.betterStores(r), func(s *loadedStore) bool { return !s.fits(r) || overfills(r, s) })
 		if len(candidates) == 0 {
 			continue
 		}
@@ -231,6 +231,13 @@ func (l *layout) separate() (changed bool) {
 		changed = true
 	}
 	return changed
+}
+
+// overfills reports whether a replica would leave a store more than half full, and with less than half the room of the
+// store that it is in. A store of unknown capacity counts as large.
+func overfills(r *placedReplica, to *loadedStore) bool {
+	left := to.room() - to.spaceFor(r)
+	return to.Capacity.Total > 0 && left < to.Capacity.Total/2 && (r.at.Capacity.Total == 0 || left < r.at.room()/2)
 }
 
 // crowded counts the replicas that have a better store. After spread, only a lack of space keeps them from it.

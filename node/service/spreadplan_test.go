@@ -38,7 +38,8 @@ func TestSpreadPlan(t *testing.T) {
 		{"a single image stays together", "xx", "a1 a2 a3", nil, "000", 0},
 		{"images even out", "xx", "a1 a2 b1 b2", nil, "1100", 0},
 		{"a small store", "xx", "a1 a1", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 99, Free: 99} }, "00", 2},
-		{"shared data fits", "xx", "a1 a1 a2 a2", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 120, Free: 120} }, "0101", 0},
+		{"shared data fits", "xx", "a1 a1 a2 a2", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 230, Free: 230} }, "0101", 0},
+		{"a store stays half empty", "xx", "a1 a1 b1 b1", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 300, Free: 300} }, "0001", 2},
 		{"a draining store", "xx", "a1 a1", func(s *gallery.Store) { s.Draining = true }, "00", 0},
 		{"another class", "xx", "a1 a1", func(s *gallery.Store) { s.Class = gallery.ClassPremium }, "00", 0},
 	} {
@@ -74,6 +75,8 @@ func TestSpreadGoesByFreeSpaceAndKeepsReaders(t *testing.T) {
 		{"one file system", "a b c d", "1100", []gallery.Store{space(9000, 4000), space(9000, 4000)}},
 		{"the large store relieves a full one", "a b c d", "2222", []gallery.Store{space(450, 50), space(300, 300), space(9000, 9000)}},
 		{"a second replica goes to the large store", "a a", "02", []gallery.Store{space(9000, 8000), space(300, 300), space(9000, 9000)}},
+		{"second replicas do not fill a small store", "a a b b", "0001", []gallery.Store{space(9000, 8000), space(300, 300)}},
+		{"they may fill one like their own", "a a b b", "0101", []gallery.Store{space(600, 200), space(600, 300)}},
 		{"only replicas stay with their nodes", "a b c d", "0000", []gallery.Store{nodes("m", "n"), nodes("n")}},
 		{"they may gain nodes", "a b c d", "1100", []gallery.Store{nodes("n"), nodes("m", "n")}},
 		{"a second replica may leave a node", "a a", "01", []gallery.Store{nodes("m", "n"), nodes("n")}},
@@ -98,6 +101,7 @@ func TestSpreadGoesByFreeSpaceAndKeepsReaders(t *testing.T) {
 
 func TestSpreadNeedsSpaceForAllThatATransferWrites(t *testing.T) {
 	l := layoutOf("xx")
+	l.stores[0].Capacity = gallery.Capacity{Total: 120}
 	l.stores[1].Capacity = gallery.Capacity{Total: 120, Free: 120}
 	for slot := 1; slot <= 2; slot++ {
 		l.addComplete("a1", slot, 0, 100)

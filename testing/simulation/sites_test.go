@@ -45,12 +45,12 @@ func withSmallSite(t *testing.T, usable int64, names []string, test func(c *delt
 	})
 }
 
-func (c *deltaCluster) addStoreToB() {
+func (c *deltaCluster) addStoreToB(size int64) {
 	m := c.nodes[1]
 	c.stop(m)
 	second := m.conf.Stores[0]
 	second.Name, second.Path = "second", "/second"
-	m.conf.Stores, c.regions["b"].second = append(m.conf.Stores, second), memory.New(time.Now, 1<<30)
+	m.conf.Stores, c.regions["b"].second = append(m.conf.Stores, second), memory.New(time.Now, size)
 	c.start(m)
 	c.ready(m)
 }
@@ -97,7 +97,7 @@ func TestSiteRefusesOnlyWhatDoesNotFit(t *testing.T) {
 		c.awaitReplica(30*time.Second, large, "b", "Completed", "")
 		next := c.begin(c.newDisk(1), "a", "b")
 		c.awaitReplica(time.Minute, next, "b", "Failed", "StoreFull")
-		c.addStoreToB()
+		c.addStoreToB(1 << 30)
 		c.finish(next)
 	})
 }
@@ -118,13 +118,47 @@ func TestSiteUploadLeavesAFullStoreAndStaysReadable(t *testing.T) {
 			c.t.Fatalf("an upload into the only store, which is too small: %v", err)
 		}
 
-		c.addStoreToB()
+		c.addStoreToB(1 << 30)
 		u, _, err := first.PublishDisk(ctx, same, e.disk, options, nil)
 		c.check(err)
 		v := v1.Version{Gallery: "g", Image: "i", Name: e.name, Location: "b", Disks: []v1.Disk{{LUN: gallery.LUNOS, Disk: u.Disk}}}
 		_, err = first.PutVersion(ctx, v, client.Precondition{})
 		c.check(err)
 		c.await(time.Minute, "a pull through the node without the store", func() error { return c.same(ctx, second, e) })
+
+		for cl, want := range map[*client.Client]int{first: 1, second: 0} {
+			estimate, err := cl.Estimate(ctx, "g", "i", "2.0.1", v1.EstimateRequest{Location: "b"})
+			c.check(err)
+			if got := estimate.Regions[0].Bases; len(got) != want {
+				c.t.Errorf("a dry run counts the bases %q, want %d", got, want)
+			}
+		}
+	})
+}
+
+// The added store has more free space than the first, but too little for the base and the new data together.
+func TestSiteUploadStaysBesideItsBase(t *testing.T) {
+	withSmallSite(t, 4<<20, []string{"a1", "b1"}, func(c *deltaCluster) {
+		base := c.newDisk(3)
+		c.publish(base, "b")
+		c.addStoreToB(4 << 20)
+		cl := c.client("b")
+		defer cl.Close()
+		upload := func(added []byte) error {
+			data := slices.Concat(base, added)
+			request := v1.UploadRequest{ID: uuid.NewString(), Size: int64(len(data)), Base: []string{"g/i/1.0.1"}}
+			same := func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }
+			options := publish.Options{Pool: buffer.New(32 << 20), Workers: 1, TempDir: c.dir}
+			_, _, err := cl.PublishDisk(c.t.Context(), same, (&entry{disk: data}).disk, options, nil)
+			return err
+		}
+		c.check(upload(c.smallDisk()))
+		if err := upload(c.newDisk(1)); !errors.Is(err, gallery.ErrLimit) {
+			c.t.Errorf("an upload that fits nowhere: %v", err)
+		}
+		if s, err := cl.Store(c.t.Context(), "b", "second"); err != nil || s.Replicas+s.Uploads > 0 {
+			c.t.Errorf("an upload went to the second store: %+v, %v", s, err)
+		}
 	})
 }
 
@@ -182,7 +216,7 @@ func TestSiteFillsBesideOtherChangesAndSpreads(t *testing.T) {
 		c.finish(changed)
 		<-time.After(10 * time.Second)
 
-		c.addStoreToB()
+		c.addStoreToB(1 << 30)
 		c.net.Cut(c.nodes[1].ip, c.nodes[2].ip)
 		_, err = c.cl.StartSpread(ctx, "b")
 		c.check(err)

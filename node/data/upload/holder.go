@@ -65,6 +65,7 @@ func (u *Uploads) closeSuperseded() {
 		}
 	}
 	maps.DeleteFunc(u.losses, func(id gallery.UploadID, _ int) bool { return view.Upload(id) == nil })
+	maps.DeleteFunc(u.moves, func(id gallery.UploadID, _ gallery.StoreID) bool { return view.Upload(id) == nil })
 	u.mu.Unlock()
 	for _, s := range superseded {
 		u.closing.Go(func() { u.shut(s) })

@@ -66,7 +66,7 @@ func TestSupersededSessionTakesNoData(t *testing.T) {
 	if node, _ := n.Holder("u"); node != "other" {
 		t.Errorf("after a takeover, the holder is %q", node)
 	}
-	if err := n.use("u", func(*session) error { return nil }); !errors.Is(err, gallery.ErrElsewhere) {
+	if err := n.use(t.Context(), "u", func(*session) error { return nil }); !errors.Is(err, gallery.ErrElsewhere) {
 		t.Errorf("using the superseded session: %v, want ErrElsewhere", err)
 	}
 }

@@ -28,7 +28,7 @@ import (
 )
 
 // Take makes this node the holder of an upload. It continues the node's session, or else opens one that adopts what
-// earlier sessions left in the store. If that store is full and another has space, the upload starts again there.
+// earlier sessions left in the store. If that store has refused the upload, it may start again in another (planMove).
 func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	u.Confirm(ctx, r.ID)
 	id := gallery.UploadID(r.ID)
@@ -71,12 +71,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return u.Get(r.ID)
 	}
 
-	err = u.begin(ctx, s, r, row, row.Store)
-	if next := u.nextStore(s); err == nil && next != nil {
-		u.o.Log.Info("moving an upload out of a full store", "upload", id, "to", next.Name)
-		err = u.begin(ctx, s, r, row, next.ID)
-	}
-	if err != nil {
+	if err := u.begin(ctx, s, r, row, u.takeMove(row)); err != nil {
 		u.drop(id, s)
 		return v1.Upload{}, err
 	}
@@ -173,8 +168,10 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		Encoder:      u.o.Encoder,
 		TempDir:      u.o.TempDir,
 	}
+	var largestBase int64
 	for _, d := range u.roots(v, bases, &up) {
 		c.Bases = append(c.Bases, d.Root)
+		largestBase = max(largestBase, d.CompressedSize())
 	}
 
 	in, err := intake.Open(ctx, c)
@@ -187,7 +184,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	s.epoch = grant{up.Claim.Epoch, got.RepositoryEpoch}
 	s.in = in
 	s.lease = view
-	s.reservation.reset(&up, in.Durable())
+	s.reservation.reset(&up, in.Durable(), largestBase)
 	return nil
 }
 
@@ -215,7 +212,7 @@ func (u *Uploads) grant(ctx context.Context, row *gallery.Upload, store gallery.
 }
 
 // use calls fn with the open session of an upload.
-func (u *Uploads) use(id string, fn func(*session) error) error {
+func (u *Uploads) use(ctx context.Context, id string, fn func(*session) error) error {
 	if _, other := u.Holder(id); other {
 		return elsewhere(id)
 	}
@@ -236,7 +233,7 @@ func (u *Uploads) use(id string, fn func(*session) error) error {
 			defer u.drop(gallery.UploadID(id), s)
 		}
 	}
-	if errors.Is(err, blobstore.ErrFull) && u.nextStore(s) != nil {
+	if errors.Is(err, blobstore.ErrFull) && u.planMove(ctx, s) {
 		const message = "its store is full; open it again to continue in another store"
 		return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: id, Message: message}
 	}
@@ -261,7 +258,7 @@ func (s *session) open(ctx context.Context) (*intake.Session, error) {
 
 // Batch stores a batch. worker identifies the client's worker that produced it.
 func (u *Uploads) Batch(ctx context.Context, id string, worker int, body io.Reader) error {
-	return u.use(id, func(s *session) error {
+	return u.use(ctx, id, func(s *session) error {
 		in, err := s.open(ctx)
 		if err != nil {
 			return err
@@ -279,7 +276,7 @@ func (u *Uploads) Batch(ctx context.Context, id string, worker int, body io.Read
 
 // Known calls fn for the chunks that the client need not send.
 func (u *Uploads) Known(ctx context.Context, id string, fn func(chunk.ID) error) error {
-	return u.use(id, func(s *session) error {
+	return u.use(ctx, id, func(s *session) error {
 		in, err := s.open(ctx)
 		if err != nil {
 			return err
@@ -290,7 +287,7 @@ func (u *Uploads) Known(ctx context.Context, id string, fn func(chunk.ID) error)
 
 // Spans calls fn for the finished spans.
 func (u *Uploads) Spans(ctx context.Context, id string, fn func(manifest.SpanRef) error) error {
-	return u.use(id, func(s *session) error {
+	return u.use(ctx, id, func(s *session) error {
 		in, err := s.open(ctx)
 		if err != nil {
 			return err
@@ -318,7 +315,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 
 	var done *session
 	var stale *session
-	err = u.use(id, func(s *session) error {
+	err = u.use(ctx, id, func(s *session) error {
 		in, err := s.open(ctx)
 		if err != nil {
 			return err

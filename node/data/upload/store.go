@@ -2,25 +2,27 @@ package upload
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 	"loggia/internal/feature"
 	"loggia/node/raftclient"
 )
 
-// lowSpace is the free space below which an upload looks for another store. Its stored size is not known in advance, but
-// a store that has refused a few concurrent packs has less than this left.
+// lowSpace is the free space below which a store is the last choice for an upload that has no base in it. The stored
+// size is not known in advance, but a store that has refused a few concurrent packs has less than this left.
 const lowSpace = 32 << 20
 
-// chooseStore picks the store for an upload of size guest bytes. It prefers a store that holds a base, unless that is
-// nearly full.
+// chooseStore picks the store for an upload of size guest bytes. It prefers a store that holds a base, however little
+// space that has left, because the upload may add almost nothing to it.
 func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) (gallery.StoreID, error) {
 	for _, d := range bases {
 		if r := u.replicaOf(v, d.ID, ""); r != nil {
-			if s := v.Store(r.Store); s == nil || s.State == gallery.StoreOK && !s.Draining && u.betterStore(v, s, size, 0) == nil {
+			if s := v.Store(r.Store); s == nil || s.State == gallery.StoreOK && !s.Draining {
 				return r.Store, nil
 			}
 		}
@@ -76,33 +78,44 @@ func (u *Uploads) compareStores(a, b *gallery.Store, size int64) int {
 	return cmp.Or(grade(a)-grade(b), cmp.Compare(u.space(b).Usable(), u.space(a).Usable()))
 }
 
-// betterStore returns the store that an upload should use instead of a nearly full one, or nil. It must have space for
-// the bytes that the upload has stored so far, and for twice what is left in the current store. So an upload does not
-// alternate between stores, or move within one file system.
-func (u *Uploads) betterStore(v *state.View, current *gallery.Store, size, stored int64) *gallery.Store {
-	if !u.nearlyFull(current, size) {
-		return nil
+// planMove chooses another store for an upload whose store has refused a write, and reports whether there is one. The
+// next Take moves the upload there. That store must have space for what the upload has received, and for the data of
+// its base, which the client then has to send too.
+func (u *Uploads) planMove(ctx context.Context, s *session) bool {
+	if raftclient.ClusterVersion(u.o.State) < feature.StoreChoice {
+		return false
 	}
-	needed := stored + 2*u.space(current).Usable() + 1
-	stores := slices.DeleteFunc(u.candidates(v), func(s *gallery.Store) bool { return s.ID == current.ID || !u.space(s).Fits(needed) })
+	s.reservation.mu.Lock()
+	upload, stored := s.reservation.upload, s.reservation.received+s.reservation.base
+	s.reservation.mu.Unlock()
+	needed := diskspace.WithOverhead(max(min(stored, upload.Size), 1))
+	stores := slices.DeleteFunc(u.candidates(u.o.State.View()), func(other *gallery.Store) bool {
+		if other.ID == upload.Store || other.State != gallery.StoreOK {
+			return true
+		}
+		u.o.Repos.PollCapacity(ctx, other.ID) // it may be on the file system that the upload has just filled
+		return !u.space(other).Fits(needed)
+	})
 	if len(stores) == 0 {
-		return nil
+		return false
 	}
-	return slices.MinFunc(stores, func(a, b *gallery.Store) int { return u.compareStores(a, b, size) })
+	best := slices.MinFunc(stores, func(a, b *gallery.Store) int { return u.compareStores(a, b, upload.Size) })
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.moves[upload.ID] = best.ID
+	return true
 }
 
-// nextStore returns the store to which a session's upload should move for lack of space, or nil. An upload stays in a
-// store that is only down.
-func (u *Uploads) nextStore(s *session) *gallery.Store {
-	s.reservation.mu.Lock()
-	upload, received := s.reservation.upload, s.reservation.received
-	s.reservation.mu.Unlock()
-	v := u.o.State.View()
-	current := v.Store(upload.Store)
-	if current == nil || !current.Readable() || raftclient.ClusterVersion(u.o.State) < feature.StoreChoice {
-		return nil
+// takeMove returns the store in which an upload continues, and forgets its planned move.
+func (u *Uploads) takeMove(row *gallery.Upload) gallery.StoreID {
+	u.mu.Lock()
+	next := cmp.Or(u.moves[row.ID], row.Store)
+	delete(u.moves, row.ID)
+	u.mu.Unlock()
+	if next != row.Store {
+		u.o.Log.Info("moving an upload out of a full store", "upload", row.ID, "to", next)
 	}
-	return u.betterStore(v, current, upload.Size-received, received)
+	return next
 }
 
 // noStoreError explains why none of this node's stores can take an upload.

@@ -91,9 +91,10 @@ type Uploads struct {
 	closed   bool
 	closing  sync.WaitGroup // sessions that are closing in the background
 
-	requested map[gallery.UploadID]time.Time // the last request for an upload; see Confirm
-	losses    map[gallery.UploadID]int       // commits at which the store lacked data; see limitLosses
-	abandoned []idleUpload                   // largest first; see WatchIdle
+	requested map[gallery.UploadID]time.Time       // the last request for an upload; see Confirm
+	losses    map[gallery.UploadID]int             // commits at which the store lacked data; see limitLosses
+	moves     map[gallery.UploadID]gallery.StoreID // see planMove
+	abandoned []idleUpload                         // largest first; see WatchIdle
 }
 
 type grant struct {
@@ -129,6 +130,7 @@ func New(o Options) *Uploads {
 		renewing:  map[gallery.UploadID]bool{},
 		requested: map[gallery.UploadID]time.Time{},
 		losses:    map[gallery.UploadID]int{},
+		moves:     map[gallery.UploadID]gallery.StoreID{},
 		slots:     admission.New(sessionLimits),
 	}
 }

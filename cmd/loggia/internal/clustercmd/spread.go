@@ -72,13 +72,18 @@ replica has been read back. The moves run on the servers and survive restarts.`,
 		case s.Error != "":
 			env.UI.Warnf("blocked: %s", s.Error)
 		case s.NoSpace > 0:
-			env.UI.Warnf("the other stores have no space for %s; add space", printable.Count(s.NoSpace, "crowded replica"))
+			env.UI.Warnf("%s; add space", describeCrowded(s))
 		case len(t.Rows) == 0:
 			env.UI.Notef("no move would improve the placement in %s", region)
 		}
 		return env.UI.Print(s, t)
 	})
 	return cmd
+}
+
+func describeCrowded(s v1.Spread) string {
+	return "the other stores have no space for " + printable.Count(s.NoSpace, "crowded replica") +
+		": copies stay together if a move would leave a far smaller store more than half full"
 }
 
 func addMoves(t *output.Table, moves []v1.StoreMoves, state string) {
@@ -107,12 +112,12 @@ func awaitSpread(ctx context.Context, ui *output.Printer, cl *client.Client, reg
 		case left > 0 && left == s.Blocked:
 			return s, fmt.Errorf("%w: %s: %s; the moves are retried until you add --cancel", clierr.ErrSomeFailed, region, s.Error)
 		case left > 0:
+		case s.NoSpace > 0:
+			return s, fmt.Errorf("%w: %s: %s; add space and run the command again",
+				clierr.ErrSomeFailed, region, describeCrowded(s))
 		case len(s.Planned) > 0:
 			return s, fmt.Errorf("%w: %s: moves were canceled, or further ones have become possible; run the command again",
 				clierr.ErrSomeFailed, region)
-		case s.NoSpace > 0:
-			return s, fmt.Errorf("%w: %s: the other stores have no space for %s; add space and run the command again",
-				clierr.ErrSomeFailed, region, printable.Count(s.NoSpace, "crowded replica"))
 		default:
 			return s, nil
 		}

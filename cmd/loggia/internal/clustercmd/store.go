@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -87,7 +88,9 @@ has been read back. The drain runs on the servers and survives restarts.`,
 		case *cancel:
 			err = cl.CancelDrain(cmd.Context(), region, name)
 		default:
-			err = cl.DrainStore(cmd.Context(), region, name)
+			if err = cl.DrainStore(cmd.Context(), region, name); err == nil {
+				warnOfPartialStores(cmd.Context(), env.UI, cl, region, name)
+			}
 		}
 
 		if err == nil && *wait {
@@ -101,6 +104,32 @@ has been read back. The drain runs on the servers and survives restarts.`,
 		return output.PrintOne(env.UI, storeStatusTable, s, err)
 	})
 	return cmd
+}
+
+func warnOfPartialStores(ctx context.Context, ui *output.Printer, cl *client.Client, region, drained string) {
+	all, err := cl.Stores(ctx, region)
+	if err != nil {
+		ui.Warnf("could not check which nodes serve the other stores: %v", err)
+	}
+	for _, name := range partialReceivers(all.Value, drained) {
+		ui.Warnf("replicas may move to store %s/%s, which some nodes of %s/%s lack; list it on all nodes of the region",
+			region, name, region, drained)
+	}
+}
+
+// partialReceivers names the stores that can receive the replicas of a drained store, and lack one of its nodes.
+func partialReceivers(stores []v1.StoreStatus, drained string) (names []string) {
+	i := slices.IndexFunc(stores, func(s v1.StoreStatus) bool { return s.Name == drained })
+	if i < 0 {
+		return nil
+	}
+	for _, s := range stores {
+		lacks := func(node string) bool { return !slices.Contains(s.Nodes, node) }
+		if !s.Draining && s.Class == stores[i].Class && len(s.Nodes) > 0 && slices.ContainsFunc(stores[i].Nodes, lacks) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
 
 func awaitDrain(ctx context.Context, ui *output.Printer, cl *client.Client, region, name string) error {

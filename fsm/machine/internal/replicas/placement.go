@@ -154,10 +154,11 @@ func awaitStore(tx *state.Tx, r *gallery.Replica) {
 	}
 }
 
-// bestStore picks one of the eligible stores, or returns nil. It prefers the zone with the fewest replicas of the disk,
-// then the store with the fewest, then a healthy store. Health comes after those so that a short outage does not put two
-// replicas on one store. Among equals, it prefers a store that more nodes serve, unless the disk does not fit there. Then
-// it prefers the store that has the image's other versions, then one with space, then one that is not far smaller.
+// bestStore picks one of the eligible stores, or returns nil. It skips those without space if another has some. It
+// prefers the zone with the fewest replicas of the disk, then the store with the fewest, then a healthy store. Health
+// comes after those so that a short outage does not put two replicas on one store. Among equals, it prefers a store that
+// more nodes serve. Then it prefers the store that has the image's other versions, then one with space, then one that
+// is not far smaller.
 func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
 	slot := k.Final().Slot
 	class := gallery.ClassStandard
@@ -203,9 +204,11 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 	separation := func(a, b *gallery.Store) int {
 		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID])
 	}
-	candidates = keepBest(candidates, separation)
 	if apply.Knows(view, feature.StoreChoice) {
-		candidates = keepMostServed(view, k, candidates, related)
+		hasSpace := spaceTest(view, k, related)
+		candidates = keepMostServed(keepBest(keepWithSpace(candidates, hasSpace), separation), hasSpace)
+	} else {
+		candidates = keepBest(candidates, separation)
 	}
 	candidates = keepBest(candidates, func(a, b *gallery.Store) int { return rank(a) - rank(b) })
 	if apply.Knows(view, feature.StoreChoice) {
@@ -222,15 +225,31 @@ func keepBest(stores []*gallery.Store, order func(a, b *gallery.Store) int) []*g
 	return slices.DeleteFunc(stores, func(s *gallery.Store) bool { return order(s, best) > 0 })
 }
 
-// keepMostServed removes the stores that fewer nodes serve than one that can take the replica.
-func keepMostServed(view *state.View, k gallery.ReplicaKey, stores []*gallery.Store, related gallery.StoreID) []*gallery.Store {
+// spaceTest returns a function that reports whether a store may have space for a replica. In the related store, shared
+// data may make it fit, so only a failed attempt tells.
+func spaceTest(view *state.View, k gallery.ReplicaKey, related gallery.StoreID) func(*gallery.Store) bool {
 	needed := tightSpace
 	if outOfSpace(view, view.Replica(k)) {
 		needed = enoughSpace
 	}
+	return func(s *gallery.Store) bool {
+		return s.State != gallery.StoreFull && (s.ID == related || spaceIn(view, s, k.Disk) >= needed)
+	}
+}
+
+// keepWithSpace removes the stores without space, if a healthy one has space.
+func keepWithSpace(stores []*gallery.Store, hasSpace func(*gallery.Store) bool) []*gallery.Store {
+	if !slices.ContainsFunc(stores, func(s *gallery.Store) bool { return s.State == gallery.StoreOK && hasSpace(s) }) {
+		return stores
+	}
+	return slices.DeleteFunc(stores, func(s *gallery.Store) bool { return !hasSpace(s) })
+}
+
+// keepMostServed removes the stores that fewer nodes serve than one that can take the replica.
+func keepMostServed(stores []*gallery.Store, hasSpace func(*gallery.Store) bool) []*gallery.Store {
 	most := 0
 	for _, s := range stores {
-		if s.State == gallery.StoreOK && (s.ID == related || spaceIn(view, s, k.Disk) >= needed) {
+		if s.State == gallery.StoreOK && hasSpace(s) {
 			most = max(most, len(s.Nodes))
 		}
 	}
