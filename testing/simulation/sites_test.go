@@ -162,6 +162,38 @@ func TestSiteUploadStaysBesideItsBase(t *testing.T) {
 	})
 }
 
+// The small store has space for one second replica. Its last report still shows that space when the next is placed.
+func TestSiteSecondReplicaLeavesAStoreThatHasJustFilled(t *testing.T) {
+	withSmallSite(t, 64<<20, []string{"a1", "b1"}, func(c *deltaCluster) {
+		ctx := c.t.Context()
+		c.addStoreToB(5 << 19)
+		<-time.After(time.Minute)
+		var versions []*entry
+		for range 2 {
+			versions = append(versions, c.publish(c.newDisk(1), "b"))
+		}
+		for _, e := range versions {
+			v, err := c.cl.Version(ctx, "g", "i", e.name, "")
+			c.check(err)
+			v.TargetRegions[0].ReplicaCount = 2
+			_, err = c.cl.PutVersion(ctx, v, client.Precondition{})
+			c.check(err)
+			c.await(time.Minute, "two replicas", func() error {
+				s, err := c.cl.VersionStatus(ctx, "g", "i", e.name)
+				c.check(err)
+				replicas := s.Regions[0].Replicas
+				if slices.ContainsFunc(replicas, func(r v1.Replica) bool { return r.Reason == "StoreFull" }) {
+					c.t.Fatalf("a replica has failed beside a store with space: %+v", replicas)
+				}
+				if len(replicas) != 2 || slices.ContainsFunc(replicas, func(r v1.Replica) bool { return r.State != "Completed" }) {
+					return fmt.Errorf("%+v", replicas)
+				}
+				return nil
+			})
+		}
+	})
+}
+
 func TestSiteIsNotOverfilledByTwoTransfers(t *testing.T) {
 	for _, names := range [][]string{{"a1", "b1", "c1"}, {"a1", "b1", "b2", "c1"}} {
 		withSmallSite(t, 3<<19, names, func(c *deltaCluster) {

@@ -7,10 +7,13 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/diskspace"
+	"loggia/internal/feature"
 	"loggia/internal/printable"
+	"loggia/node/raftclient"
 	"loggia/transfer/replicate"
 )
 
@@ -57,12 +60,28 @@ func (j *job) checkSpace(ctx context.Context, disk *gallery.Disk, target replica
 
 	switch space := o.Repos.PollCapacity(ctx, j.row.Store); {
 	case !space.Fits(need.bytes):
+		j.reportSpace(ctx, space, need.bytes)
 		return fmt.Errorf("%w: the replica needs %s, and %s are free above the reserve of %s", blobstore.ErrFull,
 			printable.Size(need.bytes), printable.Size(space.Usable()), printable.Size(space.Reserve))
 	case need.bytes > 0 && !j.spaceGranted && !space.Fits(need.bytes+incoming(o.State.View(), j.row)):
 		return errTightSpace
 	}
 	return nil
+}
+
+// reportSpace corrects a store's last report, if that still shows space for a replica that does not fit. The failure
+// then moves the replica to another store at once, and no client sees it.
+func (j *job) reportSpace(ctx context.Context, space gallery.Capacity, needed int64) {
+	o := j.l.o
+	v := o.State.View()
+	s := v.Store(j.row.Store)
+	if s == nil || s.State != gallery.StoreOK || !s.Capacity.Fits(needed) || o.Repos.Full(s.ID) ||
+		len(v.Stores(s.Region)) == 1 || raftclient.ClusterVersion(o.State) < feature.StoreChoice {
+		return
+	}
+	if _, err := o.Reports.Report(ctx, &command.StoreSetState{ID: s.ID, State: s.State, Capacity: space}); err != nil {
+		o.Log.Warn("failed to report the store's free space", "id", s.ID, "error", err)
+	}
 }
 
 // incoming returns the most bytes that other running transfers add to a replica's store.
