@@ -167,7 +167,8 @@ func (s *Usage) basesIn(ctx context.Context, v *state.View, image gallery.ImageR
 		}
 		if upload {
 			store := uploadStoreBeside(v, base, region, resource.CallerOf(ctx).Node)
-			if chosen = cmp.Or(chosen, store); store == "" || store != chosen {
+			chosen = cmp.Or(chosen, store)
+			if store == "" || store != chosen {
 				continue
 			}
 		}
