@@ -216,6 +216,7 @@ func TestDefragmentationComesToRest(t *testing.T) {
 
 func TestSmallChangesAreGatheredWithoutTheRest(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
+	g.OneModelPack = true // as for a real extent; the borders of small packs would use up the tolerance
 	m := servetest.NewModel(1, 1024)
 	for n := 1; n <= agedBuilds; n++ {
 		m[n*90] = g.rnd.Uint64()

@@ -89,7 +89,7 @@ func (g *Region) WriteModel(m Model, known *repository.View) intake.Result {
 		stored, h, err := frame.Encode(nil, some.Bytes(), nil)
 		g.must(err)
 		g.must(w.Add(ctx, pack.Data, 0, stored, frame.ID(stored), h.Plain, some.Refs()))
-		if (first+ModelFrame)%modelPack == 0 {
+		if (first+ModelFrame)%modelPack == 0 && !g.OneModelPack {
 			g.must(w.Flush(ctx))
 		}
 	}

@@ -37,6 +37,8 @@ type Region struct {
 	Live    []repository.SegmentRef
 	Damaged []digest.Digest // ids of damaged packs, whose chunks count as absent
 	Epoch   uint64          // epoch of the last lease
+
+	OneModelPack bool // WriteModel writes one pack, and not many small ones
 }
 
 // Memory returns an in-memory store.
