@@ -54,6 +54,9 @@ func TestEveryWriteTwiceAndBesideARival(t *testing.T) {
 		}
 	}
 
+	if testing.Short() { // the commands run one at a time, so the race detector gains little from the rest
+		cases = cases[:len(cases)/8]
+	}
 	w := newWriteWalk(t)
 	for _, c := range cases {
 		if c.value("untested") != "" {
