@@ -55,7 +55,7 @@ func TestEstimateCountsTheUsedShare(t *testing.T) {
 	}
 	got, err := c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{})
 	c.Must(nil, err)
-	if south := got.Regions[1]; south.Bytes != 600 || south.SpaceNeeded != 606 {
+	if south := got.Regions[1]; south.Bytes != 600 || south.SpaceNeeded != 600 {
 		t.Errorf("got %+v", south)
 	}
 

@@ -127,11 +127,11 @@ func estimateSpace(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstimat
 	case e.NoSpace:
 		return []v1.Warning{regionWarning(v1.WarningNoSpace, region,
 			"%s does not fit into the stores of %s: it needs about %s, and they have %s free in all; add space or delete versions",
-			row.Ref, region, printable.Size(e.SpaceNeeded), printable.Size(free))}
+			row.Ref, region, printable.Size(diskspace.WithOverhead(e.SpaceNeeded)), printable.Size(free))}
 	case tight && len(e.Bases) == 0:
 		return []v1.Warning{regionWarning(v1.WarningNoSpace, region,
 			"%s may not fit into the stores of %s: its data is scattered over earlier builds, so it needs up to %s, "+
-				"and they have %s free in all", row.Ref, region, printable.Size(most), printable.Size(free))}
+				"and they have %s free in all", row.Ref, region, printable.Size(diskspace.WithOverhead(most)), printable.Size(free))}
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func sumBytes(sizes []int64) (sum int64) {
 func missingReplicas(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstimate, slots []int,
 	sizeOf func(*gallery.Disk) int64) (sizes []int64) {
 	if len(row.Disks) == 0 {
-		return slices.Repeat([]int64{diskspace.WithOverhead(e.Bytes)}, len(slots))
+		return slices.Repeat([]int64{e.Bytes}, len(slots))
 	}
 	region := gallery.RegionName(e.Region)
 	part := 1.0
@@ -159,19 +159,20 @@ func missingReplicas(v *state.View, row *gallery.ImageVersion, e *v1.RegionEstim
 		for _, slot := range slots {
 			r := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: region, Slot: slot})
 			if disk := v.Disk(d.Disk); disk != nil && (r == nil || !r.Whole()) {
-				sizes = append(sizes, diskspace.WithOverhead(int64(part*float64(sizeOf(disk)))))
+				sizes = append(sizes, int64(part*float64(sizeOf(disk))))
 			}
 		}
 	}
 	return sizes
 }
 
-// fitInto reports whether each size finds a store, if the largest always goes to the emptiest. It sorts sizes.
+// fitInto reports whether each size finds a store, if the largest always goes to the emptiest. It adds the overhead that
+// a node's check adds, and sorts sizes.
 func fitInto(usable, sizes []int64) bool {
 	usable = slices.Clone(usable)
 	slices.Sort(sizes)
 	for _, size := range slices.Backward(sizes) {
-		usable[slices.Index(usable, slices.Max(usable))] -= size
+		usable[slices.Index(usable, slices.Max(usable))] -= diskspace.WithOverhead(size)
 	}
 	return slices.Min(usable) >= 0
 }

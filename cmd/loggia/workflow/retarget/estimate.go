@@ -10,6 +10,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/diskspace"
 	"loggia/internal/printable"
 	"loggia/transfer/chunk"
 	"loggia/transfer/idset"
@@ -56,7 +57,7 @@ func (p *Plan) Estimate(ctx context.Context, progress func(done int)) error {
 	if !e.unlimited {
 		t.Seconds = &e.seconds
 	}
-	if t.SpaceFree != nil && t.SpaceNeeded > *t.SpaceFree {
+	if needed := diskspace.WithOverhead(t.SpaceNeeded); t.SpaceFree != nil && needed > *t.SpaceFree {
 		t.NoSpace = true
 		p.Warnings = slices.DeleteFunc(p.Warnings, func(w v1.Warning) bool { return w.Code == v1.WarningNoSpace })
 		p.Warnings = append(p.Warnings, v1.Warning{
@@ -64,7 +65,7 @@ func (p *Plan) Estimate(ctx context.Context, progress func(done int)) error {
 			Regions: []string{p.Region},
 			Message: fmt.Sprintf("the selection does not fit into %s: it needs about %s, and %s are free; "+
 				"add space or select fewer versions",
-				p.Region, printable.Size(t.SpaceNeeded), printable.Size(*t.SpaceFree)),
+				p.Region, printable.Size(needed), printable.Size(*t.SpaceFree)),
 		})
 	}
 	if p.request.Remove {
