@@ -41,7 +41,7 @@ var ErrKept = errors.New("the store refuses to delete objects")
 // Sweep deletes the keys of a committed list. Call it only once the cluster state permits that. It can be repeated after
 // any failure.
 //
-// It returns ErrList and deletes nothing if the list names a live segment or a pack in one. After ErrNoList or ErrKept,
+// It returns ErrList and deletes nothing if the list names a live segment or a pack in one. After ErrList or ErrKept,
 // the caller should end the collection instead of retrying.
 func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 	if o.Repository == nil {
@@ -145,8 +145,8 @@ func readList(ctx context.Context, s blobstore.Store, key string) ([]byte, error
 	return io.ReadAll(io.LimitReader(body, int64(maxList)+1))
 }
 
-// guard returns ErrList if the list names a live segment or a pack in one. A committed list never does, so this only
-// protects against bugs.
+// guard returns ErrList if the list names a live segment or a pack in one. No list does when it is committed, so
+// this protects against a later change of the index.
 func guard(ctx context.Context, o SweepOptions, list List) error {
 	relative := func(key string) string { return strings.TrimPrefix(key, o.Repository.Keys.Prefix()) }
 	for _, s := range o.Segments {

@@ -414,7 +414,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		Progress:   j.showProgress,
 	})
 	var kept *gallery.Collection
-	if errors.Is(err, collect.ErrNoList) || errors.Is(err, collect.ErrUnreadable) ||
+	if errors.Is(err, collect.ErrList) || errors.Is(err, collect.ErrUnreadable) ||
 		errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would treat a remaining pack as live
 		j.log.Error("leaving unreferenced objects to the next garbage collection", "deleted", n, "error", err)
 		kept, err = j.keptReport(err), nil

@@ -93,6 +93,37 @@ func TestALostListEndsTheCollection(t *testing.T) {
 	r.check()
 }
 
+// keepsSegments commits a deletion list without its change of the index.
+type keepsSegments struct{ *harness }
+
+func (r keepsSegments) Report(ctx context.Context, c command.Command) (command.Result, error) {
+	if condemn, ok := c.(*command.RepositoryCondemn); ok {
+		condemn.Add, condemn.Remove = nil, nil
+	}
+	return r.harness.Report(ctx, c)
+}
+
+func TestListWithLiveObjectsEndsTheCollection(t *testing.T) {
+	r := newHarness(t)
+	rnd := servetest.Random(t)
+	r.Publish(1, servetest.NewDisk(rnd, 1<<20))
+	r.Publish(2, servetest.NewDisk(rnd, 1<<20))
+	r.Remove(1)
+	r.o.Reports = keepsSegments{r}
+	r.step()
+	r.o.Reports = r
+	_, before := r.Objects("p/")
+	r.step()
+	if _, after := r.Objects("p/"); r.Row().Condemned != nil || after != before || r.Row().Last.State != gallery.CollectionStopped {
+		t.Errorf("condemned %+v, from %d to %d bytes: %+v", r.Row().Condemned, before, after, r.Row().Last)
+	}
+	stopped := r.Row().Last.Claim
+	if r.step(); r.Row().Last.Claim == stopped {
+		t.Error("no further run has marked the repository")
+	}
+	r.check()
+}
+
 // neverDone fails the test if a commit shows the run as done. A crash could leave that state for good.
 type neverDone struct{ *harness }
 
