@@ -150,7 +150,7 @@ const (
 	SpacePlacement = 17 // stores report their reserve, and a replica that does not fit goes to a store that has room
 )
 
-// Cluster version 18.
+// Cluster version 18, release 0.10.0.
 const (
 	RepositoryProgress = 18 // collections and scrubs report their progress, and a collection can fence completions
 	LargeIndexes       = 18 // a repository has more live segments, and a completion can add them in several commands

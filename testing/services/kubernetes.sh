@@ -14,7 +14,7 @@ if [[ -z ${PACKAGES:-} ]]; then
   done
   export PACKAGES=$work/packages
   mkdir "$PACKAGES" "$work/images"
-  old=$(dist 0.9.0 "$("$repo/scripts/release-source.sh")")
+  old=$(dist 0.10.0 "$("$repo/scripts/release-source.sh")")
   new=$(dist 1.2.3)
   cp {"$old","$new"}/*.tgz "$PACKAGES"
   ln -s {"$old","$new"}/*_oci.tar "$work/images"
@@ -156,12 +156,12 @@ kubectl create -f - >/dev/null <<<'{"apiVersion": "v1", "kind": "PersistentVolum
 head -c 8M /dev/urandom >disk.raw
 follow 'in_pod()'
 
-install 0.9.0
+install 0.10.0
 upgrade >>commands.log
 restart_under_load loggia-east:7443,loggia-south:7443,loggia-west:7443 east-0 south-0 west-0
 [[ $(in_pod loggia-south-0 members | grep -c 1.2.3) == 3 ]]
 pulls west
-step "upgraded from 0.9.0"
+step "upgraded from 0.10.0"
 uninstall
 
 install 1.2.3
