@@ -21,6 +21,7 @@ type pullCheck struct {
 }
 
 // ServesPulls returns why the node refuses or fails all pulls, or else nil.
+// It ignores held downloads: the hold covers all nodes, which hosts and operators must still reach.
 func (c pullCheck) ServesPulls(ctx context.Context) error {
 	v := c.n.machine.View()
 	if err := c.n.checkMember(v); err != nil {
@@ -33,9 +34,6 @@ func (c pullCheck) ServesPulls(ctx context.Context) error {
 	}
 	if !c.n.reads.CaughtUp() {
 		return errCatchingUp
-	}
-	if err := state.CheckDownloads(v); err != nil {
-		return err
 	}
 	if v.Node(c.n.id.Node).IsWitness() {
 		return errors.New("this node is a witness, which stores no images")
