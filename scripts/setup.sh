@@ -88,6 +88,7 @@ kubernetes ip iproute2
 kubernetes sysctl procps
 kubernetes gcc gcc
 kubernetes /usr/include/stdio.h libc6-dev
+kubernetes /usr/share/doc/busybox-static/copyright busybox-static
 kubernetes jq jq
 kubernetes openssl openssl
 emulated qemu-aarch64-static qemu-user-static

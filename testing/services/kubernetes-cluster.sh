@@ -83,12 +83,15 @@ cni = {bin_dir = "/usr/lib/cni", conf_dir = "$dir/cni"}
 EOF
 daemon containerd containerd --config containerd.toml
 
-# The sandbox of a pod needs an image with a program that does nothing.
-gcc -static -xc -o pause - <<<'int pause(void); int main(void) { for (;;) pause(); }'
-tar -cf layer.tar pause
+# One image serves as the sandbox of pods, whose program does nothing, and as the manual's busybox.
+mkdir -p layer/bin
+gcc -static -xc -o layer/pause - <<<'int pause(void); int main(void) { for (;;) pause(); }'
+cp "$(command -v busybox)" layer/bin
+"$dir/layer/bin/busybox" --install layer/bin
+tar -cf layer.tar --mode=755 -C layer pause bin
 jq -n --arg layer "sha256:$(sha256sum layer.tar | cut -c-64)" '{os: "linux", architecture: "amd64",
-  config: {User: "65535", Entrypoint: ["/pause"]}, rootfs: {type: "layers", diff_ids: [$layer]}}' >config.json
-echo '[{"Config": "config.json", "RepoTags": ["localhost/pause:1"], "Layers": ["layer.tar"]}]' >manifest.json
+  config: {User: "65535", Entrypoint: ["/pause"], Env: ["PATH=/bin"]}, rootfs: {type: "layers", diff_ids: [$layer]}}' >config.json
+echo '[{"Config": "config.json", "RepoTags": ["localhost/pause:1", "busybox:stable"], "Layers": ["layer.tar"]}]' >manifest.json
 await 'ctr version'
 tar -c manifest.json config.json layer.tar | ctr -n k8s.io images import - >/dev/null
 for image in images/*; do ctr -n k8s.io images import "$image" >/dev/null; done

@@ -4,6 +4,8 @@
 # It starts a cluster in namespaces of its own. To use an existing one, set KUBE_CONTEXT, and IMAGE_REPOSITORY to where
 # skopeo may push the images. This machine must then reach the IPs of Services, and the default storage class must offer
 # ReadWriteMany and expansion. The script creates one namespace there and deletes it.
+#
+# With ONLY_SECRETS=1, it ends after "Replace all secrets".
 . "$(dirname "$0")/lib.sh"
 page=platforms/kubernetes.md
 
@@ -14,10 +16,12 @@ if [[ -z ${PACKAGES:-} ]]; then
   done
   export PACKAGES=$work/packages
   mkdir "$PACKAGES" "$work/images"
-  old=$(dist 0.10.0 "$("$repo/scripts/release-source.sh")")
-  new=$(dist 1.2.3)
-  cp {"$old","$new"}/*.tgz "$PACKAGES"
-  ln -s {"$old","$new"}/*_oci.tar "$work/images"
+  builds=("$(dist 1.2.3)")
+  [[ -n ${ONLY_SECRETS:-} ]] || builds+=("$(dist 0.10.0 "$("$repo/scripts/release-source.sh")")")
+  for build in "${builds[@]}"; do
+    cp "$build"/*.tgz "$PACKAGES"
+    ln -s "$build"/*_oci.tar "$work/images"
+  done
   step "built the packages"
 fi
 
@@ -92,11 +96,12 @@ resolve() { { echo 127.0.0.1 localhost; kubectl get services --no-headers | awk 
 at() { loggia "${@:2}" --address "$1" --cacert ca.crt --token-file admin.token; }
 pulls() { rm -f "pulled.$1"; at "loggia-$1:7443" pull prod/debian/1.0.0 -o "pulled.$1" && cmp "pulled.$1" disk.raw; } 2>>commands.log >&2
 
-# install VERSION follows the installation. East keeps its store on a shared volume, so that it can have two pods.
+# install VERSION [VALUES] follows the installation. East keeps its store on a shared volume, so that it can have two pods.
 install() {
-  block '# values.yaml' 's#east: {replicas: 1#&, stores: [{name: main, kind: filesystem, path: /shared/'"$1"'}]#' >values.yaml
+  block '# values.yaml' 's#east: {replicas: 1#&, stores: [{name: main, kind: filesystem, path: /shared/'"$1-$SECONDS"'}]#' >values.yaml
   echo 'extraVolumes: [{name: shared, persistentVolumeClaim: {claimName: shared}}]
 extraVolumeMounts: [{name: shared, mountPath: /shared}]' >>values.yaml
+  echo "${2:-}" >>values.yaml
   rm -rf tokens
   for text in 'helm install' 'mkdir tokens' 'bootstrap=""' 'ca export'; do follow "$text" "s/1\.2\.3/$1/"; done
   ready east-0 south-0
@@ -151,10 +156,65 @@ prepare_recovery() {
   block 'kind: Pod' "${1:-}" >recover.yaml
 }
 
+recover_with_new_secrets() {
+  block 'kind: Pod' "s#args: .*#$(block '--new-secrets, --yes')#" >recover.yaml
+  follow 'kubectl logs'
+}
+restore_with_new_secrets() {
+  block 'kind: Pod' "s#args: .*#$(block 'operator, restore' 's/]/, --new-secrets, --hold-downloads]/')#" >recover.yaml
+  follow 'mv data data.old' '1!d'
+  follow 'kubectl attach'
+  follow 'mv data data.old' 1d
+}
+# stolen TEXT runs commands of the page on stolen secrets through a Service.
+stolen() {
+  page=operations/stolen.md LOGGIA_ADDRESS=loggia-west:7443 LOGGIA_CACERT=ca.crt LOGGIA_TOKEN_FILE=admin.token \
+    follow "$1" "s#/backup/#$way-#; s/prod-2/prod-$way/"
+}
+# Each region has an encrypted version of its own, which is lost with its store or its key file.
+has_own_version() { at "loggia-$1:7443" pull "prod/$1/1.0.0" -o - | cmp - disk.raw; }
+# replace_secrets recover|restore REGION... ends by deleting the old directories of the regions.
+replace_secrets() {
+  local way=$1 region
+  follow 'operator backup'
+  cp admin.token old.token
+  cp ca.crt old.crt
+  follow 'instance=loggia --replicas=0'
+  "${way}_with_new_secrets"
+  follow 'delete pod loggia-recover'
+  follow 'for pod in'
+  follow 'base64'
+  rm -r tokens
+  for text in 'mkdir tokens' 'ca export' 'loggia-east loggia-south --replicas=1'; do follow "$text"; done
+  ready east-0 south-0
+  eventually 60 members 3
+  refuses 'token' loggia members --address loggia-west:7443 --cacert ca.crt --token-file old.token
+  [[ $way == recover ]] || refuses 'downloads are held' at loggia-south:7443 pull prod/south/1.0.0 -o -
+  for text in 'bundle.crt' 'ca retire' 'encryption-set rotate' 'downloads resume'; do stolen "$text"; done
+  cp new.crt ca.crt
+  refuses 'certificate' loggia members --address loggia-west:7443 --cacert old.crt --token-file admin.token
+  for region in "${@:2}"; do follow 'rm -r data.old' "s/south/$region/"; done
+  for region in west east south; do eventually 120 has_own_version $region; done
+  step "replaced all secrets with operator $way"
+}
+
 kubectl create -f - >/dev/null <<<'{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "shared"},
   "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "10Gi"}}}}'
 head -c 8M /dev/urandom >disk.raw
 follow 'in_pod()'
+follow 'on_volume()'
+
+install 1.2.3 'readinessPath: /pullz'
+at loggia-west:7443 encryption-set create prod >>commands.log
+at loggia-west:7443 publish disk.raw prod/shared/1.0.0 --regions west,south --encryption-set prod >>commands.log
+for region in west east south; do
+  at loggia-$region:7443 encryption-set create $region >>commands.log
+  at loggia-$region:7443 publish disk.raw prod/$region/1.0.0 --regions $region --encryption-set $region >>commands.log
+done
+replace_secrets recover east south
+replace_secrets restore west
+[[ -z ${ONLY_SECRETS:-} ]] || exit 0
+uninstall
 
 install 0.10.0
 upgrade >>commands.log

@@ -36,7 +36,8 @@ service:
   # true also sends requests to pods that are starting or hold their requests. Prefer readinessPath.
   publishNotReadyAddresses: false
 
-# /pullz keeps pulls working without a quorum, but a ready pod then does not show that the next voter may be restarted.
+# /pullz keeps pulls working without a quorum. A pod without a leader then stays ready: writes to it fail, and its
+# readiness does not show that the next voter may be restarted.
 readinessPath: /readyz
 
 clusterDomain: cluster.local
