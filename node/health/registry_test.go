@@ -12,7 +12,7 @@ import (
 
 const (
 	alertsFile = "../../monitoring/alerts.yml"
-	manualFile = "../../docs/operations/monitoring.md"
+	manualFile = "../../docs/reference/problems.md"
 )
 
 var generalAlerts = map[string]string{failed: "LoggiaFailure", warning: "LoggiaProblem"}
@@ -85,7 +85,7 @@ func runbookTable() string {
 		for _, cause := range k.Follows {
 			causes = append(causes, "`"+cause.Code+"`")
 		}
-		target := strings.TrimPrefix(strings.TrimPrefix("../"+k.Runbook, "../operations/"), "monitoring.md")
+		target := strings.TrimPrefix("../"+k.Runbook, "../reference/")
 		alert := cmp.Or(k.Alert, generalAlerts[k.Severity])
 		if alert != NoAlert {
 			alert = "`" + alert + "`"
