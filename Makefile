@@ -8,6 +8,10 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 # All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
 export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
 export CGO_ENABLED := 0
+# The compiler and the linker are short-lived, and need about 20% less CPU time without garbage collection.
+ifeq ($(findstring -toolexec,$(GOFLAGS)),)
+GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
+endif
 ALL_TAGS := full,clients,devices,realimages,hosts,gray,soak,boot
 COMPILE  := scripts/compile-progress.sh $(GO) build -v
 
@@ -19,6 +23,10 @@ GO_TEST     := env -u LOGGIA_IMAGES $(GO) test -count=1 $(TEST_FLAGS)
 CACHED_TEST := env -u LOGGIA_IMAGES GO=$(GO) scripts/test-cached.sh
 QUICK_JOBS  := $$(($(CPUS) + 2))
 QUICK_TESTS := ./testing/e2e ./...
+
+# make test leaves these packages, and the tests that walk all commands, to make test-integration.
+INTEGRATION := loggia/testing/e2e loggia/testing/simulation loggia/testing/compat
+WALKS       := '^TestEvery(CommandOnABadNetwork|WriteTwiceAndBesideARival)$$'
 
 # Tools and images are kept outside the repository.
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/loggia
@@ -55,13 +63,13 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test test-repeat cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: simulate-calm simulate-liveness test-wan simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: generate test-emulated docs manual lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
+.PHONY: test-integration test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
 
 ##@ Build and try
 
-MAIN_TARGETS := build demo dist docs manual clean check lint apidiff test test-race test-full cover bench
+MAIN_TARGETS := build demo dist docs manual clean check lint apidiff test test-integration test-race test-full cover bench
 
 help: ## the main targets
 	@$(MAKE) --no-print-directory help-all | grep $(MAIN_TARGETS:%=-e '^  make % ')
@@ -142,10 +150,19 @@ vulncheck: $(GOVULNCHECK) ## known vulnerabilities in the code that the binary c
 
 ##@ Tests
 
-test: ## quick tests: need only Go and Git, no root; each test's time is in bin/test-times.txt
+test: ## unit tests, and a publish, region loss and pull with the binary: need only Go and Git, no root
 	@$(COMPILE) -o $(BIN)/testreport ./scripts/testreport
-	@set -o pipefail; $(CACHED_TEST) $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | \
+	@set -o pipefail; packages=$$($(GO) list ./... | grep -vxF $(INTEGRATION:%=-e %)) && \
+		$(CACHED_TEST) $(QUICK_JOBS) "$$packages" $(TEST_FLAGS) -parallel $(QUICK_JOBS) -skip $(WALKS) 2>&1 | \
 		$(BIN)/testreport -times $(BIN)/test-times.txt
+
+test-integration: ## clusters of processes and in virtual time, data of earlier releases, and all commands: need only Go and Git
+	@$(COMPILE) -o $(BIN)/testreport ./scripts/testreport
+	@set -o pipefail; { \
+		$(CACHED_TEST) 1 ./cmd/loggia/internal/root $(TEST_FLAGS) -run $(WALKS) & \
+		$(CACHED_TEST) $(QUICK_JOBS) '$(INTEGRATION)' $(TEST_FLAGS) -parallel $(QUICK_JOBS); status=$$?; \
+		wait $$! && exit $$status; \
+	} 2>&1 | $(BIN)/testreport -times $(BIN)/test-integration-times.txt
 
 test-repeat: ## the quick tests many times with new seeds, to find flaky ones (ROUNDS=20 PROCESS_ROUNDS=5 QUICK_TESTS=./...)
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
@@ -159,11 +176,12 @@ cover: ## statement coverage of the quick tests per shipped package; fails below
 build-race: ## compile what test-race runs, without running it
 	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && CGO_ENABLED=1 $(GO) list -race -export -test $$packages >/dev/null
 
-test-race: ## the quick tests of every shipped package with concurrency, with less data, under the race detector
+test-race: ## the unit tests of the packages that start goroutines, with less data, under the race detector (RACE=all: of all)
 	@scripts/setup.sh test
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && set -o pipefail && \
-		CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CACHED_TEST) $$(($(CPUS) + 1)) "$$packages" $(TEST_FLAGS) -race -short 2>&1 | $(BIN)/testreport
+		CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CACHED_TEST) $$(($(CPUS) + 1)) "$$packages" $(TEST_FLAGS) -race -short 2>&1 | \
+		$(BIN)/testreport -times $(BIN)/test-race-times.txt
 
 test-s3: ## the store contract, garbage collection and a cluster on one real S3 server
 	@$(GO) run ./scripts/s3install versitygw

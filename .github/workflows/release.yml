@@ -11,7 +11,7 @@ jobs:
     uses: ./.github/workflows/checks.yml
     with:
       name: gate
-      command: .ci/run
+      command: .ci/run && make test-race RACE=all
   build:
     uses: ./.github/workflows/checks.yml
     with:
