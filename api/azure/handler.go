@@ -103,18 +103,23 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
+func unknownPath(req *request) error {
+	req.w.Header().Set(v1.UnsupportedHeader, v1.UnsupportedRoute)
+	return fault.New(fault.NotFound, "No API exists at the path %s.", req.URL.Path)
+}
+
 // prepare finds the route and reads the parameters that all requests have.
 func (h *handler) prepare(req *request) (*route, error) {
 	id, err := armid.Parse(req.URL.EscapedPath())
 	if errors.Is(err, gallery.ErrNotFound) {
-		return nil, fault.New(fault.NotFound, "No API exists at the path %s.", req.URL.Path)
+		return nil, unknownPath(req)
 	}
 	if err != nil {
 		return nil, err
 	}
 	m := h.router.find(id)
 	if m.routes == nil {
-		return nil, fault.New(fault.NotFound, "No API exists at the path %s.", req.URL.Path)
+		return nil, unknownPath(req)
 	}
 	route := m.routes[req.Method]
 	if route == nil {

@@ -13,6 +13,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/remedy"
 )
 
 // ARMRequest is a call to the cluster's Azure Resource Manager API. It uses the client's token.
@@ -108,11 +109,11 @@ func (c *Client) WaitARM(ctx context.Context, started ARMResponse) error {
 func (c *Client) SubscriptionID(ctx context.Context) (gallery.SubscriptionID, error) {
 	me, err := c.Me(ctx)
 	if err == nil && me.Subscription == "" {
-		err = &gallery.Error{
+		err = remedy.Carry(&gallery.Error{
 			Kind:     gallery.ErrForbidden,
 			Resource: c.subscription,
-			Message:  "you have no role in this subscription; select another one with --subscription",
-		}
+			Message:  "you have no role in this subscription; select another one with " + string(remedy.Subscription),
+		}, remedy.Subscription)
 	}
 	return gallery.SubscriptionID(me.Subscription), err
 }

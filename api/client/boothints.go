@@ -35,7 +35,7 @@ func (c *Client) DeleteBootHints(ctx context.Context, g, i, v string) error {
 func (c *Client) writeBootHint(ctx context.Context, k call) error {
 	err := c.do(ctx, k)
 	if errors.Is(err, ErrOldNode) { // released callers expect this kind
-		return oldNodeError{&gallery.Error{Kind: gallery.ErrNotAllowed, Message: "no boot hints"}}
+		return oldNodeError{error: &gallery.Error{Kind: gallery.ErrNotAllowed, Message: "no boot hints"}}
 	}
 	return err
 }

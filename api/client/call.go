@@ -231,7 +231,8 @@ func (c *Client) checkResponse(ctx context.Context, base *url.URL, k call, resp 
 		e = v1.ErrorBody{}
 	}
 
-	old := fromOldNode(resp, e.Error)
+	lacking := unsupported(resp, e.Error)
+	old := lacking != ""
 	var arm struct{ Error fault.Fault }
 	switch {
 	case e.Error.Code == "" && old:
@@ -245,7 +246,7 @@ func (c *Client) checkResponse(ctx context.Context, base *url.URL, k call, resp 
 	}
 
 	if old {
-		return oldNodeError{err}
+		return oldNodeError{err, lacking}
 	}
 	return withRetryAfter(resp, err)
 }

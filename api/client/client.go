@@ -22,6 +22,7 @@ import (
 	"loggia/api/v1"
 	"loggia/internal/httpclient"
 	"loggia/internal/inflight"
+	"loggia/internal/remedy"
 	"loggia/internal/textinput"
 )
 
@@ -90,7 +91,7 @@ type Client struct {
 // New returns a Client. It does not connect until the first call.
 func New(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
-		return nil, errors.New("address: none given; set LOGGIA_ADDRESS or --address")
+		return nil, remedy.Errorf("address: none given; set LOGGIA_ADDRESS or %s", remedy.Address)
 	}
 	if len(o.Zone) > 64 || strings.ContainsFunc(o.Zone, unicode.IsControl) {
 		return nil, fmt.Errorf("zone %q: must be at most 64 bytes, without control characters", o.Zone)

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"loggia/api/v1"
@@ -12,22 +13,46 @@ import (
 // the kind of the response, such as gallery.ErrNotFound.
 var ErrOldNode = errors.New("the node's release does not support this request; upgrade all nodes (loggia members shows their builds)")
 
-type oldNodeError struct{ error }
+type oldNodeError struct {
+	error
+	unsupported string // a value of v1.UnsupportedHeader
+}
 
 func (e oldNodeError) Error() string      { return e.error.Error() + ": " + ErrOldNode.Error() }
 func (e oldNodeError) Unwrap() error      { return e.error }
 func (oldNodeError) Is(target error) bool { return target == ErrOldNode }
 
-// fromOldNode reports whether a response is an ErrOldNode. Released nodes have no code for it, so their messages decide.
+// LacksField reports whether err is an ErrOldNode that is due to the JSON field with this name.
+func LacksField(err error, name string) bool {
+	e, ok := errors.AsType[oldNodeError](err)
+	return ok && e.unsupported == v1.UnsupportedField+strconv.Quote(name)
+}
+
+// unsupported returns what the node's release lacks, as a value of v1.UnsupportedHeader, or "" for any other refusal.
 // e is zero if the body is not in the API's format.
-func fromOldNode(resp *http.Response, e v1.Error) bool {
-	switch resp.StatusCode {
-	case http.StatusNotFound:
-		return e.Message == e.Resource+": no such route" || strings.HasPrefix(e.Message, "No API exists at the path ")
-	case http.StatusBadRequest:
-		return e.Target == "body" && strings.Contains(e.Message, "json: unknown field ")
-	case http.StatusMethodNotAllowed: // proxies send HTML
-		return e.Code != "" || resp.Header.Get("Allow") != "" && strings.HasPrefix(resp.Header.Get("Content-Type"), "text/plain")
+func unsupported(resp *http.Response, e v1.Error) string {
+	if code := resp.Header.Get(v1.UnsupportedHeader); code != "" {
+		return code
 	}
-	return false
+	if resp.StatusCode != http.StatusMethodNotAllowed {
+		return unsupportedWithoutCode(resp.StatusCode, e)
+	}
+	plain := strings.HasPrefix(resp.Header.Get("Content-Type"), "text/plain") // proxies send HTML
+	if e.Code != "" || resp.Header.Get("Allow") != "" && plain {
+		return v1.UnsupportedRoute
+	}
+	return ""
+}
+
+// unsupportedWithoutCode recognizes the messages of releases up to 0.10.0, which send no code.
+func unsupportedWithoutCode(status int, e v1.Error) string {
+	noRoute := e.Message == e.Resource+": no such route" || strings.HasPrefix(e.Message, "No API exists at the path ")
+	_, field, noField := strings.Cut(e.Message, "json: unknown field ")
+	switch {
+	case status == http.StatusNotFound && noRoute:
+		return v1.UnsupportedRoute
+	case status == http.StatusBadRequest && e.Target == "body" && noField:
+		return v1.UnsupportedField + field
+	}
+	return ""
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -219,7 +218,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 // create opens the upload of p.request.
 func (p *publishing) create(ctx context.Context) (err error) {
 	p.upload, err = p.c.OpenUpload(ctx, p.request)
-	if errors.Is(err, gallery.ErrInvalid) && strings.Contains(err.Error(), `unknown field "location"`) { // a node of an earlier release
+	if LacksField(err, "location") {
 		p.request.Location = ""
 		p.upload, err = p.c.OpenUpload(ctx, p.request)
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"strings"
 
 	"loggia/api/authn"
 	"loggia/api/v1"
@@ -77,19 +78,26 @@ func Decode(w http.ResponseWriter, r *http.Request, v any) error {
 	var body io.Reader = http.MaxBytesReader(w, r.Body, maxBody)
 	guarded := guardedFields(v)
 	if len(guarded) == 0 {
-		return decodeStrictly(body, v)
+		return decodeStrictly(w, body, v)
 	}
 	var text bytes.Buffer
-	if err := decodeStrictly(io.TeeReader(body, &text), v); err != nil {
+	if err := decodeStrictly(w, io.TeeReader(body, &text), v); err != nil {
 		return err
 	}
 	return checkGuarded(r, text.Bytes(), guarded)
 }
 
-func decodeStrictly(body io.Reader, v any) error {
+// maxFieldName keeps a response header within the limits of proxies.
+const maxFieldName = 200
+
+func decodeStrictly(w http.ResponseWriter, body io.Reader, v any) error {
 	d := json.NewDecoder(body)
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
+		// encoding/json has no type for this error.
+		if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok && len(name) <= maxFieldName {
+			w.Header().Set(v1.UnsupportedHeader, v1.UnsupportedField+name)
+		}
 		return bad(err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {

@@ -11,6 +11,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/remedy"
 	"loggia/internal/signature"
 )
 
@@ -62,7 +63,7 @@ func (p Policy) Verify(ctx context.Context, cl *client.Client, n Name, v v1.Vers
 	actions []v1.CustomAction) (signature.PublicKey, error) {
 	list, err := cl.Signatures(ctx, n.Gallery, n.Image, v.Name)
 	if errors.Is(err, gallery.ErrNotFound) { // deleted just now, or a cluster of an earlier release
-		return untrusted(n, v, "the cluster has no signatures for it: "+err.Error())
+		return untrusted(n, v, fmt.Errorf("the cluster has no signatures for it: %w", err))
 	} else if err != nil {
 		return signature.PublicKey{}, err
 	}
@@ -73,7 +74,7 @@ func (p Policy) Verify(ctx context.Context, cl *client.Client, n Name, v v1.Vers
 func (p Policy) VerifyList(n Name, v v1.Version, actions []v1.CustomAction, all []v1.Signature) (signature.PublicKey, error) {
 	statement, err := Statement(n, p.SignedAs, v, actions)
 	if err != nil {
-		return untrusted(n, v, err.Error())
+		return untrusted(n, v, err)
 	}
 	var bundles [][]byte
 	for _, s := range all {
@@ -85,29 +86,30 @@ func (p Policy) VerifyList(n Name, v v1.Version, actions []v1.CustomAction, all 
 	return untrusted(n, v, p.explain(all))
 }
 
-func untrusted(n Name, v v1.Version, why string) (signature.PublicKey, error) {
+func untrusted(n Name, v v1.Version, why error) (signature.PublicKey, error) {
 	return signature.PublicKey{}, &gallery.Error{
 		Kind:     gallery.ErrVerification,
 		Resource: n.Gallery + "/" + n.Image + "/" + v.Name,
-		Err:      fmt.Errorf("%w: %s", ErrUntrusted, why),
+		Err:      remedy.Errorf("%w: %v", ErrUntrusted, why),
 	}
 }
 
 // explain says why no signature passed. It relies on unauthenticated hints.
-func (p Policy) explain(all []v1.Signature) string {
+func (p Policy) explain(all []v1.Signature) error {
 	if len(all) == 0 {
-		return "the version is not signed; its publisher can run loggia sign"
+		return errors.New("the version is not signed; its publisher can run loggia sign")
 	}
-	why := "it is signed only by other keys; see loggia signature list"
+	why := errors.New("it is signed only by other keys; see loggia signature list")
 	for _, s := range all {
 		for _, key := range p.Keys {
 			switch {
 			case s.Key != key.ID():
 			case s.SignedAs != "" && !strings.EqualFold(s.SignedAs, p.SignedAs):
-				why = fmt.Sprintf("it claims to be signed under the name %.200q; "+
-					"pass --signed-as only if you expect that (in an agent's file, set signed_as)", s.SignedAs)
+				why = remedy.Errorf("it claims to be signed under the name %.200q; "+
+					"pass %s only if you expect that (in an agent's file, set signed_as)", s.SignedAs, remedy.SignedAs)
 			default:
-				return "the signature does not match the version's name and content; do not use it until its publisher signs it again"
+				return errors.New("the signature does not match the version's name and content; " +
+					"do not use it until its publisher signs it again")
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/failure"
 	"loggia/internal/printable"
+	"loggia/internal/remedy"
 )
 
 // ErrorBody is the body of every error response.
@@ -22,7 +23,17 @@ type Error struct {
 	Message  string `json:"message"`
 	Resource string `json:"resource,omitempty"`
 	Target   string `json:"target,omitempty"` // JSON path of the field
+	// Remedy is the flag that the end of the message advises, for a client that has another name for that setting.
+	Remedy string `json:"remedy,omitempty"`
 }
+
+// UnsupportedHeader marks the refusal of a request that the node's release does not know. Its value is UnsupportedRoute,
+// or UnsupportedField followed by the quoted name of a field of the body. Releases up to 0.10.0 do not send it.
+const (
+	UnsupportedHeader = "Loggia-Unsupported"
+	UnsupportedRoute  = "route"
+	UnsupportedField  = "field="
+)
 
 // statuses maps error kinds to HTTP status codes.
 var statuses = map[gallery.Kind]int{
@@ -68,7 +79,7 @@ func FromError(err error) (int, Error) {
 		kind = gallery.ErrInternal
 		status = http.StatusInternalServerError
 	}
-	e := Error{Code: string(kind), Message: printable.Shorten(failure.Cause(err))}
+	e := Error{Code: string(kind), Message: printable.Shorten(failure.Cause(err)), Remedy: string(remedy.Carried(err))}
 	if kind == gallery.ErrInternal {
 		e.Message = "internal error; see the server log for details"
 	}
@@ -84,8 +95,12 @@ func FromError(err error) (int, Error) {
 
 // ToGallery converts an error response back to an error of the same gallery.Kind.
 func ToGallery(e Error) error {
-	return &remoteError{message: e.Message,
+	err := &remoteError{message: e.Message,
 		err: &gallery.Error{Kind: gallery.Kind(e.Code), Resource: e.Resource, Field: e.Target, Message: e.Message}}
+	if e.Remedy != "" {
+		return remedy.Carry(err, remedy.Term(e.Remedy))
+	}
+	return err
 }
 
 // remoteError prints only the message, which already names the operation, resource and field.

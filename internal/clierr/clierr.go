@@ -3,7 +3,8 @@ package clierr
 
 import (
 	"errors"
-	"fmt"
+
+	"loggia/internal/remedy"
 )
 
 var (
@@ -16,9 +17,11 @@ var (
 // Usage returns an error with the text of err that matches only ErrUsage, so that the cause cannot change the exit code.
 func Usage(err error) error { return usageError{err} }
 
-// Usagef is Usage for a formatted message.
-func Usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
+// Usagef is Usage for a formatted message, which may have remedies among its arguments.
+func Usagef(format string, args ...any) error { return usageError{remedy.Errorf(format, args...)} }
 
 type usageError struct{ error }
 
 func (usageError) Is(target error) bool { return target == ErrUsage }
+
+func (e usageError) In(words remedy.Words) string { return words.Text(e.error) }

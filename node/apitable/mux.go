@@ -120,6 +120,7 @@ func (m *Mux) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		probe := statusProbe{header: http.Header{}}
 		h.ServeHTTP(&probe, r)
 		if probe.status == http.StatusNotFound {
+			w.Header().Set(v1.UnsupportedHeader, v1.UnsupportedRoute)
 			m.o.Router.Refuse(w, r, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "no such route"})
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"loggia/diskformat"
+	"loggia/internal/remedy"
 	"loggia/transfer/codec/stream"
 )
 
@@ -52,10 +53,11 @@ func (l *loader) choose(ctx context.Context, a *archive, wanted string) (_ []*me
 	case len(disks) == 1 && (wanted == "" || isArchiveName(disks[0].name)):
 		return disks, wanted, nil
 	case wanted != "":
-		return nil, "", refuse(diskformat.ErrFormat, "--member %q: not in the archive; its files: %s", wanted, files)
+		return nil, "", refuse(diskformat.ErrFormat, "%s %q: not in the archive; its files: %s",
+			remedy.Member, wanted, files)
 	case len(disks) == 0:
-		return nil, "", refuse(diskformat.ErrFormat, "the archive holds no disk image; name one with --member, "+
-			"or build a disk from the files with virt-make-fs; its files: %s", files)
+		return nil, "", refuse(diskformat.ErrFormat, "the archive holds no disk image; name one with %s, "+
+			"or build a disk from the files with virt-make-fs; its files: %s", remedy.Member, files)
 	}
 	return nil, "", errSeveralDisks(memberNames(disks))
 }

@@ -6,26 +6,27 @@ import (
 	"strings"
 
 	"loggia/diskformat"
+	"loggia/internal/remedy"
 	"loggia/transfer/codec"
 )
 
-const asIsHint = "use --as-is to take the bytes as a raw disk anyway"
+var asIsHint = remedy.Newf("use %s to take the bytes as a raw disk anyway", remedy.AsIs)
 
 // refusal is an error with its own message, which errors.Is matches with one of diskformat's errors.
 type refusal struct {
-	kind    error
-	message string
+	kind error
+	*remedy.Message
 }
 
-func (r *refusal) Error() string { return r.message }
 func (r *refusal) Unwrap() error { return r.kind }
 
 func refuse(kind error, format string, args ...any) error {
-	return &refusal{kind, fmt.Sprintf(format, args...)}
+	return &refusal{kind, remedy.Newf(format, args...)}
 }
 
 func errSeveralDisks(names []string) error {
-	return refuse(diskformat.ErrFormat, "the archive holds %d disks; choose one with --member: %s", len(names), quoteList(names))
+	return refuse(diskformat.ErrFormat, "the archive holds %d disks; choose one with %s: %s",
+		len(names), remedy.Member, quoteList(names))
 }
 
 // quoteList formats untrusted names for a message.

@@ -15,6 +15,7 @@ import (
 
 	"loggia/diskformat"
 	"loggia/internal/checksum"
+	"loggia/internal/remedy"
 	"loggia/transfer/codec"
 	"loggia/transfer/codec/stream"
 )
@@ -87,7 +88,7 @@ func (l *loader) add(ctx context.Context, f file) error {
 		return l.addArchive(ctx, f, head)
 	}
 	if f.wanted != "" {
-		return refuse(diskformat.ErrFormat, "--member %q: the file is not a tar or zip archive", f.wanted)
+		return refuse(diskformat.ErrFormat, "%s %q: the file is not a tar or zip archive", remedy.Member, f.wanted)
 	}
 
 	disk, err := l.openDisk(f, head, format)

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"loggia/diskformat"
+	"loggia/internal/remedy"
 )
 
 // maxDisks limits the disks of an OVA. Each keeps its tables in memory while the image is open.
@@ -54,11 +55,12 @@ func parseOVF(text []byte) (ovfEnvelope, error) {
 	decoder := xml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(text, []byte("?"))))
 	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // only ASCII matters
 	if err := decoder.Decode(&e); err != nil {
-		return e, refuse(diskformat.ErrInconsistent, "invalid OVF descriptor (%.200q); choose a disk with --member", err)
+		return e, refuse(diskformat.ErrInconsistent, "invalid OVF descriptor (%.200q); choose a disk with %s",
+			err, remedy.Member)
 	}
 	if len(e.Disks) > maxDisks {
-		return e, refuse(diskformat.ErrTooLarge, "the OVA has %d disks and the limit is %d; choose one with --member",
-			len(e.Disks), maxDisks)
+		return e, refuse(diskformat.ErrTooLarge, "the OVA has %d disks and the limit is %d; choose one with %s",
+			len(e.Disks), maxDisks, remedy.Member)
 	}
 	addresses := e.diskAddresses()
 	slices.SortStableFunc(e.Disks, func(a, b ovfDisk) int { return slices.Compare(addresses[a.ID], addresses[b.ID]) })

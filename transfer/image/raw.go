@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"loggia/diskformat"
+	"loggia/internal/remedy"
 )
 
 // openRaw opens a file that has no signature of a readable disk format.
@@ -30,9 +31,9 @@ func (l *loader) openRaw(f file, head []byte, format diskformat.Format) (diskfor
 func (l *loader) checkRaw(f file, head []byte, format diskformat.Format) error {
 	override := func(err error) error {
 		if f.compressions+f.archives > 0 {
-			return fmt.Errorf("%w (unpack it and %s)", err, asIsHint)
+			return remedy.Errorf("%w (unpack it and %s)", err, asIsHint)
 		}
-		return fmt.Errorf("%w (%s)", err, asIsHint)
+		return remedy.Errorf("%w (%s)", err, asIsHint)
 	}
 
 	if format != diskformat.Raw {

@@ -2,17 +2,17 @@ package pull
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"syscall"
 
 	"loggia/internal/hostfs"
+	"loggia/internal/remedy"
 )
 
-var errNoSeeks = fmt.Errorf("%w: its file system does not support seeks, and a disk is written out of order. "+
-	"Write to a local disk and copy the file, redirect the output of `loggia pull -o -`, "+
-	"or give an rclone mount `--vfs-cache-mode writes`", ErrOutput)
+var errNoSeeks = remedy.Errorf("%w: its file system does not support seeks, and a disk is written out of order. "+
+	"Write to a local disk and copy the file, %s, "+
+	"or give an rclone mount `--vfs-cache-mode writes`", ErrOutput, remedy.RedirectOutput)
 
 // creationMode returns the mode with which an unfinished file is created.
 func (o *output) creationMode() fs.FileMode {
@@ -51,7 +51,8 @@ func resize(f *os.File, size int64) error {
 // explainSync adds the way out to the error of a file system that cannot sync a file.
 func explainSync(err error) error {
 	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) {
-		return fmt.Errorf("%w; the file system cannot sync a file, so use another one, or `loggia pull --no-sync`", err)
+		return remedy.Errorf("%w; the file system cannot sync a file, so use another one, or %s",
+			err, remedy.PullWithoutSync)
 	}
 	return err
 }

@@ -5,9 +5,12 @@ import (
 	"errors"
 
 	"loggia/cmd/loggia/workflow/exit"
+	"loggia/gallery"
+	"loggia/internal/remedy"
 )
 
-// The kinds of errors, one for each exit code of the loggia command. Each error of this package matches exactly one.
+// The kinds of errors, one for each exit code of the loggia command. Each error of this package matches exactly one,
+// except that of an expired context.
 var (
 	// ErrFailed is any failure that has no other kind (exit code 1).
 	ErrFailed = exit.Kind(exit.Failed)
@@ -27,29 +30,44 @@ var (
 	ErrUnreachable = exit.Kind(exit.Unreachable)
 	// ErrVerification means that data or a signature is not what it must be (9).
 	ErrVerification = exit.Kind(exit.Verification)
-	// ErrInterrupted means that the context has ended (130). A method's error then also matches the context's error.
-	ErrInterrupted = exit.Kind(exit.Interrupted)
+	// ErrInterrupted is context.Canceled, which a canceled call returns as it is (130). After its deadline, a call returns
+	// context.DeadlineExceeded, which has the same exit code. Either is wrapped if the outcome of a write is unknown.
+	ErrInterrupted = context.Canceled
 )
 
 // ExitCode returns the exit code of an error's kind, or 0 for nil.
-func ExitCode(err error) int { return exit.Code(err) }
+func ExitCode(err error) int {
+	code := exit.Code(err)
+	if code == exit.Failed && errors.Is(err, context.DeadlineExceeded) {
+		return exit.Interrupted
+	}
+	return code
+}
 
-// Explain gives an error of Client.API its kind, and makes its message name options instead of flags. It returns nil for nil.
-func Explain(err error) error { return connectTerms.explain(context.Background(), err) }
+// Explain gives an error of Client.API its kind, and makes its remedy name options instead of flags. It returns nil for nil.
+func Explain(err error) error { return explain(context.Background(), connectTerms, err) }
 
 // explain is Explain for the error of a call with the context ctx.
-func (t terms) explain(ctx context.Context, err error) error {
+func explain(ctx context.Context, words remedy.Words, err error) error {
 	if err == nil {
 		return nil
 	}
-	e := &callError{message: t.rephrase(err.Error()), kind: exit.Kind(exit.Code(err)), cause: err}
-	// A request that ctx has cut short can fail in many ways. The two kinds below are never such a consequence.
-	if ctx.Err() != nil && e.kind != ErrUsage && e.kind != ErrReplication {
-		e.kind, e.ended = ErrInterrupted, ctx.Err()
+	code, ended := ExitCode(err), ctx.Err()
+	e := &callError{message: words.Text(err), kind: exit.Kind(code), cause: err}
+	// A request that ctx has cut short can fail in many ways. These two kinds are never such a consequence.
+	if ended == nil || code == exit.Usage || code == exit.SomeFailed {
+		if code == exit.Interrupted {
+			e.ended = ErrInterrupted
+		}
+		return e
 	}
-	if e.kind == ErrFailed && errors.Is(err, context.DeadlineExceeded) { // Explain does not get the call's context
-		e.kind = ErrInterrupted
+
+	// The caller needs to know of a write that may have taken effect, and of a failure that has used up the time.
+	onlyEnded := errors.Is(ended, context.Canceled) || errors.Is(err, ended)
+	if onlyEnded && !errors.Is(err, gallery.ErrUnknownOutcome) {
+		return ended
 	}
+	e.kind, e.ended = exit.Kind(exit.Interrupted), ended
 	return e
 }
 

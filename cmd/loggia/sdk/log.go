@@ -1,24 +1,24 @@
 package sdk
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"sync"
 
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 )
 
 // log writes to Options.Log in the terms of one method.
 type log struct {
 	progress.Writer
-	terms terms
+	terms remedy.Words
 }
 
-func (c *Client) log(t terms) log { return log{progress.Writer{Out: c.out}, t} }
+func (c *Client) log(t remedy.Words) log { return log{progress.Writer{Out: c.out}, t} }
 
 func (l log) Notef(format string, args ...any) {
-	l.Writer.Notef("%s", l.terms.rephrase(fmt.Sprintf(format, args...)))
+	l.Writer.Notef("%s", l.terms.Sprintf(format, args...))
 }
 
 func (l log) Warnf(format string, args ...any) { l.Notef("warning: "+format, args...) }

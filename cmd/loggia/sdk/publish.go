@@ -42,7 +42,7 @@ type PublishOptions struct {
 	Fresh  bool // start from scratch instead of resuming an interrupted upload
 	SHA256 bool // also compute and store the SHA-256 of each raw disk, which is slower
 
-	Progress func(PublishProgress)
+	Progress func(PublishProgress) `json:"-" yaml:"-"`
 }
 
 // Definition holds the attributes of an image definition that cannot change. An empty one matches any existing
@@ -80,7 +80,7 @@ type PublishProgress struct {
 func (c *Client) Publish(ctx context.Context, file, name string, o PublishOptions) (v1.Version, error) {
 	v, err := c.publish(ctx, file, name, o)
 	if err != nil {
-		return v1.Version{}, publishTerms.explain(ctx, err)
+		return v1.Version{}, explain(ctx, publishTerms, err)
 	}
 	return v, nil
 }
@@ -88,6 +88,7 @@ func (c *Client) Publish(ctx context.Context, file, name string, o PublishOption
 func (c *Client) publish(ctx context.Context, file, name string, o PublishOptions) (v v1.Version, _ error) {
 	log := c.log(publishTerms)
 	publisher := publish.New(log, c.api)
+	publisher.Words = publishTerms
 	r, err := c.publishRequest(ctx, name, o)
 	if err != nil {
 		return v, err

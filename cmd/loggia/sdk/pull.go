@@ -32,7 +32,7 @@ type PullOptions struct {
 	SeedMember string // the name of the disk in a Seed archive that holds several
 	SeedAsIs   bool   // do not unpack Seed, and accept it even if it does not look like a complete disk
 
-	Progress func(PullProgress)
+	Progress func(PullProgress) `json:"-" yaml:"-"`
 }
 
 // PullProgress is the state of a pull, in bytes.
@@ -48,7 +48,7 @@ type PullProgress struct {
 // Pull writes a disk to a file or a block device, verifies every byte, and returns the version that it got. The last part
 // of name may also be latest or a channel. The file "-" is standard output. A repeated call resumes the download.
 func (c *Client) Pull(ctx context.Context, name, file string, o PullOptions) (v v1.Version, err error) {
-	defer func() { err = pullTerms.explain(ctx, err) }()
+	defer func() { err = explain(ctx, pullTerms, err) }()
 	r := download.Request{
 		Options: download.Options{
 			Disk:   cmp.Or(o.Disk, "os"),

@@ -10,6 +10,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
+	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -267,5 +268,54 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 	}
 	if !strings.Contains(log.String(), `warning: PullOptions.Format "auto"`) || strings.Contains(log.String(), "--") {
 		t.Errorf("the log has flags:\n%s", &log)
+	}
+}
+
+func TestUsersTextArrivesUnchanged(t *testing.T) {
+	const text = "ran with --force --format raw at 5%d; run loggia version revoke --undo"
+	var log strings.Builder
+	ctx, c := t.Context(), connect(t, sdk.Options{Log: &log})
+	_, err := c.Publish(ctx, "debian.raw", "text/os/1.0.0", sdk.PublishOptions{})
+	check(err)
+	_, err = c.Pull(ctx, "text/os/1.0.0", text+".ova", sdk.PullOptions{})
+	check(err)
+	_, err = c.API().RevokeVersion(ctx, "text", "os", "1.0.0", text)
+	check(err)
+	_, pulled := c.Pull(ctx, "text/os/1.0.0", "out", sdk.PullOptions{})
+	_, published := c.Publish(ctx, "debian.raw", "text/os/1.0.0", sdk.PublishOptions{})
+	for got, want := range map[string]string{
+		log.String():          text + ".ova will be a raw disk",
+		fmt.Sprint(pulled):    text,
+		fmt.Sprint(published): text + "; publish a fixed build under a new number, or call Client.API().UndoRevocation",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}
+
+func TestEndedCallReturnsTheContextsError(t *testing.T) {
+	c := connect(t, sdk.Options{})
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	for _, ctx := range []context.Context{canceled, expired} {
+		_, published := c.Publish(ctx, "debian.raw", "ended/os/1.0.0", sdk.PublishOptions{})
+		_, pulled := c.Pull(ctx, "ended/os/1.0.0", "out", sdk.PullOptions{})
+		for i, err := range []error{published, pulled, c.Wait(ctx, "ended/os/1.0.0")} {
+			if err != ctx.Err() || sdk.ExitCode(err) != 130 {
+				t.Errorf("call %d: got %#v, want %v", i, err, ctx.Err())
+			}
+		}
+	}
+}
+
+func TestOptionsEncodeAsJSON(t *testing.T) {
+	for _, options := range []any{&sdk.Options{}, &sdk.PublishOptions{}, &sdk.PullOptions{}, &sdk.WaitOptions{}} {
+		text, err := json.Marshal(options)
+		if err := errors.Join(err, json.Unmarshal(text, options)); err != nil {
+			t.Errorf("%T: %v", options, err)
+		}
 	}
 }

@@ -8,9 +8,11 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -24,6 +26,7 @@ import (
 	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/internal/remedy"
 )
 
 // moduleDir is set before TestMain leaves the package's directory.
@@ -37,6 +40,13 @@ var otherFlags = map[string]string{
 	"--export": "gpg", "--export-format": "rbd", "--vfs-cache-mode": "rclone", "--relocate": "sfdisk",
 }
 
+// commandOnly are the files whose messages name flags in plain text.
+var commandOnly = map[string]string{
+	"agent/follow/follow.go":                   "pull --follow",
+	"cmd/loggia/workflow/contexts/contexts.go": "context add",
+	"gallery/imagedefaults.go":                 "a node's refusal, which Publish anticipates",
+}
+
 // literals returns the text of the string expressions in a package and in all that it imports from this module.
 func literals(t *testing.T, dir string, seen map[string]bool) (texts []string) {
 	if seen[dir] {
@@ -45,7 +55,8 @@ func literals(t *testing.T, dir string, seen map[string]bool) (texts []string) {
 	seen[dir] = true
 	files, _ := filepath.Glob(filepath.Join(moduleDir, dir, "*.go"))
 	for _, name := range files {
-		if strings.HasSuffix(name, "_test.go") || filepath.Base(name) == "terms.go" {
+		base := filepath.Base(name)
+		if strings.HasSuffix(base, "_test.go") || base == "terms.go" || commandOnly[dir+"/"+base] != "" {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
@@ -53,6 +64,9 @@ func literals(t *testing.T, dir string, seen map[string]bool) (texts []string) {
 			t.Fatal(err)
 		}
 		ast.Inspect(file, func(n ast.Node) bool {
+			if call, ok := n.(*ast.CallExpr); ok && types.ExprString(call.Fun) == "contexts.PermanentPath" {
+				return false // only a command saves a context
+			}
 			text, isText := joinedText(n)
 			if imported, ok := strings.CutPrefix(text, "loggia/"); ok && strings.HasPrefix(dir, "node/") == strings.HasPrefix(imported, "node/") {
 				texts = append(texts, literals(t, imported, seen)...)
@@ -78,38 +92,44 @@ func joinedText(n ast.Node) (string, bool) {
 	return "", false
 }
 
-func TestEveryFlagInAMessageHasAnOption(t *testing.T) {
+func TestMessagesNameFlagsOnlyAsTerms(t *testing.T) {
 	seen := map[string]bool{}
 	texts := literals(t, "cmd/loggia/sdk", seen)
 	texts = append(texts, literals(t, "node/auth/access", seen)...) // every request can get its refusals
-	flags := 0
+	flagOrCommand := regexp.MustCompile(`\b(?:loggia|wipefs) [^;,)\n]*|-*--[a-z][\w-]*`)
 	for _, text := range texts {
-		for _, match := range flagOrQuotation.FindAllString(connectTerms.rephrase(text), -1) {
-			if !strings.HasPrefix(match, "--") || strings.HasPrefix(match, "---") { // the second is PEM
-				continue
-			}
-			flags++
-			if cmp.Or(publishTerms[match], pullTerms[match], waitTerms[match], otherFlags[match]) == "" {
-				t.Errorf("no option stands for %s in %q", match, text)
+		for _, match := range flagOrCommand.FindAllString(text, -1) {
+			if strings.HasPrefix(match, "--") && otherFlags[match] == "" {
+				t.Errorf("%q names %s; pass a remedy.Term as an argument instead", text, match)
 			}
 		}
 	}
-	if flags < 40 {
-		t.Errorf("found only %d flags in %d packages", flags, len(seen))
+	if len(seen) < 40 {
+		t.Errorf("found only %d packages", len(seen))
+	}
+}
+
+func TestEveryTermHasWords(t *testing.T) {
+	source, err := os.ReadFile(filepath.Join(moduleDir, "internal/remedy/terms.go"))
+	terms := regexp.MustCompile(`Term = "(.*)"`).FindAllSubmatch(source, -1)
+	if err != nil || len(terms) == 0 {
+		t.Fatalf("found no terms: %v", err)
+	}
+	for _, m := range terms {
+		if term := remedy.Term(m[1]); cmp.Or(publishTerms[term], pullTerms[term]) == "" {
+			t.Errorf("no option stands for %s", term)
+		}
 	}
 }
 
 func TestTermsNameWhatExists(t *testing.T) {
 	var texts []string
-	for _, table := range []terms{connectTerms, publishTerms, pullTerms, waitTerms} {
+	for _, table := range []remedy.Words{publishTerms, pullTerms} {
 		texts = slices.AppendSeq(texts, maps.Values(table))
-	}
-	for _, p := range phrases {
-		texts = append(texts, p.replacement)
 	}
 	types := map[string]any{
 		"Options": Options{}, "PublishOptions": PublishOptions{}, "PullOptions": PullOptions{},
-		"v1.Import": v1.Import{}, "v1.ImagePatch": v1.ImagePatch{}, "Client.API()": &client.Client{},
+		"v1.ImagePatch": v1.ImagePatch{}, "Client.API()": &client.Client{},
 	}
 	for _, m := range regexp.MustCompile(`([\w.()]+)\.([A-Z]\w+)`).FindAllStringSubmatch(strings.Join(texts, " "), -1) {
 		value := reflect.ValueOf(types[m[1]])
@@ -119,17 +139,12 @@ func TestTermsNameWhatExists(t *testing.T) {
 	}
 }
 
-func TestRephraseLeavesOtherTextAlone(t *testing.T) {
-	for _, text := range []string{
-		`the archive has "--member" and "a \" --force"`,
-		"open /tmp/--force: denied; --force.raw and a--seed, too",
-		"an operator can run loggia verify --format json --subscription s",
-		"decompress it with zstd -d --long=31",
-		"run sfdisk --relocate gpt-bak-std /dev/x if the disk has a GPT, or else wipefs --force --offset 0x10 /dev/x",
-	} {
-		if got := pullTerms.rephrase(text); got != text {
-			t.Errorf("%q became %q", text, got)
-		}
+func TestCanceledWriteKeepsItsUnknownOutcome(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	err := explain(ctx, nil, gallery.ErrUnknownOutcome)
+	if !errors.Is(err, gallery.ErrUnknownOutcome) || !errors.Is(err, ErrInterrupted) || ExitCode(err) != 130 {
+		t.Errorf("got %v with the exit code %d", err, ExitCode(err))
 	}
 }
 

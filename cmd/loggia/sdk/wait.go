@@ -17,7 +17,7 @@ type WaitOptions struct {
 	ThroughFailures bool
 
 	// Progress gets the version's status at the start and after each change, with the bytes and the rate of each replica.
-	Progress func(v1.VersionStatus)
+	Progress func(v1.VersionStatus) `json:"-" yaml:"-"`
 }
 
 // Wait returns when a version is complete in the given regions, or in all its regions if none is given. It fails with
@@ -29,7 +29,7 @@ func (c *Client) Wait(ctx context.Context, name string, regions ...string) error
 
 // WaitWith is Wait with options.
 func (c *Client) WaitWith(ctx context.Context, name string, o WaitOptions) (err error) {
-	defer func() { err = waitTerms.explain(ctx, err) }()
+	defer func() { err = explain(ctx, connectTerms, err) }()
 	n, err := param.SplitName(name, 3)
 	if err != nil {
 		return err
@@ -43,6 +43,6 @@ func (c *Client) WaitWith(ctx context.Context, name string, o WaitOptions) (err 
 	}
 	goal := replication.Goal{All: len(o.Regions) == 0 && o.Count == 0, Regions: o.Regions, Count: o.Count}
 	_, err = replication.Wait(ctx, c.api, v, goal,
-		replication.Options{Log: c.log(waitTerms), ThroughFailures: o.ThroughFailures, Progress: o.Progress})
+		replication.Options{Log: c.log(connectTerms), ThroughFailures: o.ThroughFailures, Progress: o.Progress})
 	return err
 }

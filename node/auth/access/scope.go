@@ -12,6 +12,7 @@ import (
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 	"loggia/internal/feature"
+	"loggia/internal/remedy"
 )
 
 // In implements authz.Names.
@@ -130,12 +131,12 @@ func findSubscription(v View, p authn.Principal, name string) (gallery.Subscript
 
 	switch len(own) {
 	case 0:
-		return "", &gallery.Error{
+		return "", remedy.Carry(&gallery.Error{
 			Kind: gallery.ErrNotFound,
 			Message: fmt.Sprintf(
-				"subscription %q does not exist or you have no access to it; check --subscription and LOGGIA_SUBSCRIPTION",
-				clipped(name)),
-		}
+				"subscription %q does not exist or you have no access to it; check %s and LOGGIA_SUBSCRIPTION",
+				clipped(name), remedy.Subscription),
+		}, remedy.Subscription)
 	case 1:
 		return gallery.SubscriptionID(own[0]), nil
 	}

@@ -11,6 +11,7 @@ import (
 	"loggia/api/authn"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/remedy"
 	"loggia/internal/steady"
 	"loggia/node/auth/tokens"
 	"loggia/node/raftclient"
@@ -88,7 +89,8 @@ func (a *Access) verify(token string) (authn.Principal, error) {
 	v := a.o.State()
 	switch {
 	case token == "":
-		return authn.Principal{}, refused("no bearer token; log in, set LOGGIA_TOKEN, or give --token")
+		refusal := refused("no bearer token; log in, set LOGGIA_TOKEN, or give " + string(remedy.Token))
+		return authn.Principal{}, remedy.Carry(refusal, remedy.Token)
 	case authn.IsToken(token) || !looksSigned(token):
 		return a.static(v, token)
 	}

@@ -17,6 +17,7 @@ import (
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 	"loggia/internal/textinput"
 )
 
@@ -196,7 +197,7 @@ func (s *Settings) currentToken() (string, error) {
 		return token, nil
 	}
 	if s.tokenFile != "" {
-		return param.ParseFile("--token-file", s.tokenFile, parseToken)
+		return param.ParseFile(remedy.TokenFile, s.tokenFile, parseToken)
 	}
 	if token := param.Getenv("LOGGIA_TOKEN", ""); token != "" && !s.ignoreTokenVariable {
 		return token, nil

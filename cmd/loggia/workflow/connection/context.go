@@ -9,10 +9,12 @@ import (
 	"loggia/cmd/loggia/workflow/contexts"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
+	"loggia/internal/remedy"
 	"loggia/internal/textinput"
 )
 
-var ErrNoAddress = clierr.Usagef("address: none given; set LOGGIA_ADDRESS or --address, or see loggia context --help")
+var ErrNoAddress = clierr.Usagef("address: none given; set LOGGIA_ADDRESS or %s, or %s",
+	remedy.Address, remedy.ChooseContext)
 
 // ApplyContext fills in the connection settings that flags and variables leave open. An address turns the current
 // context off, so that its token never goes to another cluster.
@@ -38,7 +40,7 @@ func (s *Settings) ApplyContext() error {
 	case s.chosen.Addresses != nil:
 		return nil
 	case len(s.Addresses) > 0:
-		return clierr.Usagef("LOGGIA_CONTEXT and LOGGIA_ADDRESS are both set; unset one, or pass --context")
+		return clierr.Usagef("LOGGIA_CONTEXT and LOGGIA_ADDRESS are both set; unset one, or pass %s", remedy.Context)
 	}
 
 	file, err := contexts.Read()

@@ -10,6 +10,7 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
+	"loggia/internal/remedy"
 	"loggia/internal/textinput"
 )
 
@@ -107,14 +108,14 @@ func (s *Settings) warnOfIgnoredClientID(token string) {
 		return
 	}
 	source := "the saved login"
-	advice := "run loggia logout"
+	advice := remedy.Newf("run loggia logout")
 	if s.tokenOfContext {
 		source = "the context's token"
-		advice = "set LOGGIA_ADDRESS and LOGGIA_CACERT in place of the context"
+		advice = remedy.Newf("set LOGGIA_ADDRESS and LOGGIA_CACERT in place of the context")
 	} else if saved, _ := savedToken(NodeURLs(s.Addresses), time.Now()); saved != token {
 		return
 	} else if s.ignoreTokenVariable {
-		advice += " and omit --context"
+		advice = remedy.Newf("%s and omit %s", advice, remedy.Context)
 	}
 	s.clientIDWarning.Do(func() {
 		s.Log.Warnf("LOGGIA_CLIENT_ID %.64q is ignored, because %s takes precedence; to act as that principal, %s", id, source, advice)

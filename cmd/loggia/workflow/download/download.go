@@ -20,6 +20,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/internal/printable"
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 	"loggia/transfer/known"
 	"loggia/transfer/pull"
 )
@@ -79,7 +80,7 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 	if o.Seed != "" {
 		s, err := imagefile.OpenSeed(ctx, log, o.Seed, o.SeedInput, o.Disk)
 		if err != nil {
-			return p, fmt.Errorf("--seed: %w", err)
+			return p, remedy.Errorf("%s: %w", remedy.Seed, err)
 		}
 		closeSeed = sync.OnceFunc(func() { s.Close() })
 		defer closeSeed()

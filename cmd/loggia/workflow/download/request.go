@@ -8,6 +8,7 @@ import (
 	"loggia/cmd/loggia/workflow/trust"
 	"loggia/internal/clierr"
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 	"loggia/transfer/pull"
 )
 
@@ -28,7 +29,7 @@ func (r *Request) Prepare(log progress.Log) error {
 		return clierr.Usagef("the name of the output file is empty")
 	}
 	if r.Seed == "" && !r.SeedInput.IsDefault() {
-		return clierr.Usagef("--member and --as-is apply to --seed, which is not set")
+		return clierr.Usagef("%s and %s apply to %s, which is not set", remedy.Member, remedy.AsIs, remedy.Seed)
 	}
 	if err := r.Format.Resolve(r.Out, r.FormatChosen, log); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/hostfs"
+	"loggia/internal/remedy"
 	"loggia/internal/terminal"
 	"loggia/transfer/pull"
 )
@@ -24,7 +25,8 @@ func Run(ctx context.Context, stdout io.Writer, src pull.Source, o pull.Options)
 	}
 
 	if terminal.IsTerminal(stdout) {
-		return pull.Progress{}, clierr.Usagef("--output -: standard output is a terminal; redirect it or name a file")
+		return pull.Progress{}, clierr.Usagef("%s -: standard output is a terminal; redirect it or name a file",
+			remedy.Output)
 	}
 	o.TempDir = os.TempDir()
 	if o.Seed == nil && o.Layout == nil && o.Repack == nil {

@@ -16,6 +16,7 @@ import (
 	"loggia/internal/hostfs"
 	"loggia/internal/printable"
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 	"loggia/transfer/pull"
 )
 
@@ -27,9 +28,10 @@ func (o *Output) CheckOutput(out string) error {
 	uses := diskuse.Probe(out)
 	switch {
 	case slices.ContainsFunc(uses, func(u diskuse.Use) bool { return u.Exclusive }):
-		return clierr.Usagef("--output %s: the device is %s; unmount or release it first", out, uses)
+		return clierr.Usagef("%s %s: the device is %s; unmount or release it first", remedy.Output, out, uses)
 	case len(uses) > 0 && !o.Force:
-		return clierr.Usagef("--output %s: the device is %s; stop that first, or pass --force to overwrite it anyway", out, uses)
+		return clierr.Usagef("%s %s: the device is %s; stop that first, or pass %s to overwrite it anyway",
+			remedy.Output, out, uses, remedy.Force)
 	}
 	return nil
 }
@@ -42,16 +44,17 @@ func CheckReplaceable(out string, allowInDev bool) error {
 		return nil
 	}
 	if err == nil && diskuse.IsMountPoint(out) {
-		return clierr.Usagef("--output %s: the file is a mount point, so it cannot be replaced; "+
-			"mount its directory instead, or redirect the output of -o -", out)
+		return clierr.Usagef("%s %s: the file is a mount point, so it cannot be replaced; "+
+			"mount its directory instead, or %s", remedy.Output, out, remedy.RedirectOutput)
 	}
 	if allowInDev || !inDev(out) {
 		return nil
 	}
 	if err == nil {
-		return clierr.Usagef("--output %s: this is a regular file in /dev, not a device; remove it, and see lsblk for the devices", out)
+		return clierr.Usagef("%s %s: this is a regular file in /dev, not a device; remove it, and see lsblk for the devices",
+			remedy.Output, out)
 	}
-	return clierr.Usagef("--output %s: no such device; see lsblk for the devices", out)
+	return clierr.Usagef("%s %s: no such device; see lsblk for the devices", remedy.Output, out)
 }
 
 // inDev reports whether a file with this name would lie among the device nodes.

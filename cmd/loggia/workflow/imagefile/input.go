@@ -15,6 +15,7 @@ import (
 	"loggia/internal/checksum"
 	"loggia/internal/clierr"
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 	"loggia/internal/terminal"
 	"loggia/internal/textinput"
 	"loggia/transfer/image"
@@ -66,7 +67,7 @@ func OpenSeed(ctx context.Context, log progress.Log, path string, in Input, whic
 func OpenDisks(ctx context.Context, log progress.Log, path string, in Input) ([]localimage.Disk, error) {
 	format := diskformat.Format(in.Format)
 	if format != diskformat.Auto && !format.Readable() {
-		return nil, clierr.Usagef("--format %q: must be raw, qcow2, vhd, vhdx, vmdk or vdi", format)
+		return nil, clierr.Usagef("%s %q: must be raw, qcow2, vhd, vhdx, vmdk or vdi", remedy.Format, format)
 	}
 	if path == Stdio && terminal.IsTerminal(os.Stdin) {
 		return nil, clierr.Usagef("standard input is a terminal; pipe an image into it or name a file")
@@ -143,7 +144,7 @@ func (v Checksum) Of(file string) (string, error) {
 	list, _ := checksum.ParseList([]byte(v)) // checked by ParseChecksum
 	sum, err := list.Find(file)
 	if err != nil {
-		return "", clierr.Usagef("--checksum: %w; or give the file's SHA-256 or SHA-512 itself", err)
+		return "", clierr.Usagef("%s: %w; or give the file's SHA-256 or SHA-512 itself", remedy.Checksum, err)
 	}
 	return sum.Algorithm + ":" + sum.Hex, nil
 }

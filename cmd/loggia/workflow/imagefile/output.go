@@ -15,6 +15,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 	"loggia/transfer/pull"
 )
 
@@ -49,29 +50,32 @@ func (o *Output) Resolve(out string, given bool, log progress.Log) error {
 	o.implicit = !given
 	switch {
 	case o.Format == formatAuto && named && !slices.Contains(OutputFormats, extension):
-		return clierr.Usagef("--format auto: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension)
+		return clierr.Usagef("%s: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk",
+			remedy.ChooseFormat.With("auto"), extension)
 	case o.Format == formatAuto && named:
 		o.Format = extension
 	case o.Format == formatAuto:
 		o.Format = string(diskformat.OutputRaw)
 		o.implicit = true
 		if !rawExtension.MatchString(extension) && !IsDevice(out) {
-			log.Warnf("--format auto: Loggia does not write .%s files, so %s will be a raw disk; "+
-				"use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension, out)
+			log.Warnf("%s: Loggia does not write .%s files, so %s will be a raw disk; "+
+				"use .raw, .qcow2, .vhd, .vhdx or .vmdk", remedy.ChooseFormat.With("auto"), extension, out)
 		}
 	}
 
 	switch {
 	case !slices.Contains(OutputFormats, o.Format):
-		return clierr.Usagef("--format %q: must be one of %s", o.Format, strings.Join(OutputFormats, ", "))
+		return clierr.Usagef("%s %q: must be one of %s", remedy.Format, o.Format, strings.Join(OutputFormats, ", "))
 	case o.Compress && !o.Is(diskformat.OutputQCOW2):
-		return clierr.Usagef("--compress: requires --format qcow2, not %s", o.Format)
+		return clierr.Usagef("%s: requires %s, not %s", remedy.Compress, remedy.ChooseFormat.With("qcow2"), o.Format)
 	case o.RoundUp && !o.Is(diskformat.OutputVHD, diskformat.OutputVHDDynamic):
-		return clierr.Usagef("--round-up: requires --format vhd or vhd-dynamic, not %s", o.Format)
+		return clierr.Usagef("%s: requires %s or vhd-dynamic, not %s",
+			remedy.RoundUp, remedy.ChooseFormat.With("vhd"), o.Format)
 	case IsDevice(out) && !o.Is(diskformat.OutputRaw):
-		return clierr.Usagef("--format %s: must be raw for the device %s", o.Format, out)
+		return clierr.Usagef("%s %s: must be raw for the device %s", remedy.Format, o.Format, out)
 	case !given && named && extension != o.Format:
-		log.Warnf("%s will be a raw disk despite its name; use --format auto to follow the extension", out)
+		log.Warnf("%s will be a raw disk despite its name; use %s to follow the extension",
+			out, remedy.ChooseFormat.With("auto"))
 	}
 	return o.CheckOutput(out)
 }
@@ -88,16 +92,18 @@ func (o *Output) CheckOverwrite(out, seedPath string, seed localimage.Disk) erro
 	switch {
 	case !o.implicit || outErr != nil || seedErr != nil || !os.SameFile(outInfo, seedInfo):
 	case seed.Image.Unpacked:
-		return clierr.Usagef("%s is compressed or an archive; choose another output, or --format raw to replace it", out)
+		return clierr.Usagef("%s is compressed or an archive; choose another output, or %s to replace it",
+			out, remedy.ChooseFormat.With("raw"))
 	case seed.Format() != diskformat.Raw:
-		return clierr.Usagef("%s is a %s image and would become raw; choose the output format with --format", out, seed.Format())
+		return clierr.Usagef("%s is a %s image and would become raw; choose the output format with %s",
+			out, seed.Format(), remedy.Format)
 	}
 	return nil
 }
 
 func (o *Output) warnAboutSize(size int64, log progress.Log) {
 	if o.Is(diskformat.OutputVHD, diskformat.OutputVHDDynamic) && !o.RoundUp && size%azureVHDUnit != 0 {
-		log.Warnf("Azure rejects this VHD because %d bytes is not a whole number of MiB; use --round-up", size)
+		log.Warnf("Azure rejects this VHD because %d bytes is not a whole number of MiB; use %s", size, remedy.RoundUp)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/internal/remedy"
 	"loggia/internal/textinput"
 )
 
@@ -45,12 +46,13 @@ func ParseRegions(list []string) ([]v1.TargetRegion, error) {
 		p := strings.Split(item, "=")
 		t := v1.TargetRegion{Name: p[0]}
 		if len(p) > 3 || p[0] == "" {
-			return nil, clierr.Usagef("--regions: %q: must be REGION[=COUNT[=CLASS]]", item)
+			return nil, clierr.Usagef("%s: %q: must be REGION[=COUNT[=CLASS]]", remedy.Regions, item)
 		}
 		if len(p) > 1 {
 			n, err := strconv.Atoi(p[1])
 			if err != nil || n < 1 || n > 100 {
-				return nil, clierr.Usagef("--regions: %q: must be REGION[=COUNT[=CLASS]], with a replica count of 1 to 100", item)
+				return nil, clierr.Usagef("%s: %q: must be REGION[=COUNT[=CLASS]], with a replica count of 1 to 100",
+					remedy.Regions, item)
 			}
 			t.ReplicaCount = n
 		}
@@ -69,7 +71,7 @@ func InvalidVersion(name string) bool {
 }
 
 // ParseFile reads the text file that a flag names. Every failure is a usage error.
-func ParseFile[T any](flag, path string, parse func([]byte) (T, error)) (value T, err error) {
+func ParseFile[T any, Flag ~string](flag Flag, path string, parse func([]byte) (T, error)) (value T, err error) {
 	text, err := textinput.ReadFile(path)
 	if errors.Is(err, textinput.ErrSecretAsPath) {
 		return value, clierr.Usagef("%s: %w", flag, err)

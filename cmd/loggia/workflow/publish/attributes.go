@@ -10,6 +10,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/internal/remedy"
 	"loggia/internal/textinput"
 )
 
@@ -20,8 +21,8 @@ func (p Publisher) UseDescriptor(ctx context.Context, r *Request, descriptor []b
 	machine := ParseDescriptor(descriptor)
 	if adopt {
 		if machine == (Machine{}) {
-			return clierr.Usagef("--from-descriptor: the image must be an OVA that declares its OS or firmware; " +
-				"omit the flag, and choose the settings with loggia image create")
+			return clierr.Usagef("%s: the image must be an OVA that declares its OS or firmware; %s",
+				remedy.FromDescriptor, remedy.ChooseDefinition)
 		}
 		r.Definition = chosen.Over(machine.Definition())
 	}

@@ -2,7 +2,6 @@ package publish
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"path"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/remedy"
 )
 
 // copyAPIVersion is an ARM api-version that accepts shared and community versions as sources.
@@ -87,13 +87,14 @@ func (o fromVersion) repeat(ctx context.Context, pl plan) (Result, error) {
 // creates a version.
 func (o fromVersion) checkTarget(v v1.Version, image v1.Image) error {
 	if o.source.Encrypted && v.EncryptionSet == "" {
-		return conflict(v, "is not encrypted, but the source is; a copy needs --encryption-set, and a number that has no disks yet")
+		return conflict(v, "is not encrypted, but the source is; a copy needs %s, and a number that has no disks yet",
+			remedy.EncryptionSet)
 	}
 	traits := func(d v1.Image) resource.Traits {
 		return resource.Traits{OSType: d.OSType, OSState: d.OSState, Generation: d.HyperVGeneration, Architecture: d.Architecture}
 	}
 	if name, has, needs := traits(o.request.Definition).Contradiction(traits(image)); name != "" {
-		return conflict(v, fmt.Sprintf("the source has the %s %s, but this definition has %s; use another definition", name, has, needs))
+		return conflict(v, "the source has the %s %s, but this definition has %s; use another definition", name, has, needs)
 	}
 	return nil
 }

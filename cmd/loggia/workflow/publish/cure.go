@@ -207,3 +207,6 @@ func (p Publisher) warn(message string) {
 		p.Warn(message)
 	}
 }
+
+// warnf is warn for a message with remedies or errors among its arguments.
+func (p Publisher) warnf(format string, args ...any) { p.warn(p.Words.Sprintf(format, args...)) }

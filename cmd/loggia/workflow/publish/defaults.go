@@ -10,6 +10,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/remedy"
 )
 
 // storedDefinition returns the version's definition. It is empty if it is missing or the caller may not read it.
@@ -65,12 +66,8 @@ func requiresEncryption(image v1.Image) bool {
 // compared with the previous version.
 func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1.Image) error {
 	if requiresEncryption(image) && v.EncryptionSet == "" {
-		return &gallery.Error{
-			Kind:     gallery.ErrNotAllowed,
-			Op:       "publish",
-			Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-			Message:  "the image requires encryption, so nothing was sent; add --encryption-set",
-		}
+		return refusal(gallery.ErrNotAllowed, v, "the image requires encryption, so nothing was sent; add %s",
+			remedy.EncryptionSet)
 	}
 
 	if p.Warn == nil || image.Name == "" || v.App != nil {
@@ -86,21 +83,24 @@ func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1
 		return nil
 	}
 
-	warn := func(format string, args ...any) { p.Warn(v.Name + " " + fmt.Sprintf(format, args...)) }
+	warn := func(format string, args ...any) { p.warnf("%s %s", v.Name, remedy.Newf(format, args...)) }
 	defaultRegions := len(r.Version.TargetRegions) == 0 && len(image.DefaultRegions) > 0 && !r.NoDefaults
 	if lost := lostRegions(previous, v); len(lost) > 0 && !defaultRegions {
-		advice := "name all regions with --regions, or set them once with loggia image update --default-regions"
+		advice := remedy.Newf("name all regions with %s, or set them once with %s",
+			remedy.Regions, remedy.SetDefaultRegions)
 		if len(image.DefaultRegions) > 0 {
-			advice = "the image's default regions apply only without --regions and --no-defaults"
+			advice = remedy.Newf("the image's default regions apply only without %s and %s",
+				remedy.Regions, remedy.NoDefaults)
 		}
 		warn("will not be in %s, unlike %s; %s", strings.Join(lost, ", "), previous.Name, advice)
 	}
 	if lost := lostDisks(previous, r.Sources); len(r.Sources) > 0 && len(lost) > 0 {
-		warn("has no data disk at LUN %s, unlike %s; publish adds one with --data-disk LUN=FILE", strings.Join(lost, ", "), previous.Name)
+		warn("has no data disk at LUN %s, unlike %s; publish adds one with %s",
+			strings.Join(lost, ", "), previous.Name, remedy.AddDataDisk)
 	}
 	if previous.Encrypted && v.EncryptionSet == "" {
-		warn("is not encrypted, unlike %s; add --encryption-set, or prevent this with loggia image update --require-encryption",
-			previous.Name)
+		warn("is not encrypted, unlike %s; add %s, or prevent this with %s",
+			previous.Name, remedy.EncryptionSet, remedy.RequireEncryption)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/remedy"
 )
 
 // Machine holds the settings of an image definition that an OVF descriptor declares. A field is empty if the descriptor
@@ -113,9 +114,10 @@ func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m Machine) {
 	}
 	if len(declared) > 0 {
 		firmware := strings.NewReplacer(gallery.GenerationV1, "V1 (BIOS)", gallery.GenerationV2, "V2 (UEFI)")
-		p.Warn(fmt.Sprintf("the OVA's descriptor declares %s, but the definition %s/%s is %s, which cannot change; "+
-			"use --from-descriptor with an image that does not exist yet",
-			firmware.Replace(strings.Join(declared, ", ")), d.Gallery, d.Name, firmware.Replace(strings.Join(defined, ", "))))
+		p.warnf("the OVA's descriptor declares %s, but the definition %s/%s is %s, which cannot change; "+
+			"use %s with an image that does not exist yet",
+			firmware.Replace(strings.Join(declared, ", ")), d.Gallery, d.Name,
+			firmware.Replace(strings.Join(defined, ", ")), remedy.FromDescriptor)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"loggia/api/v1"
 	"loggia/cmd/loggia/workflow/arm"
 	"loggia/gallery"
+	"loggia/internal/remedy"
 )
 
 // This file replaces a failed import with a new version.
@@ -50,13 +51,14 @@ func cannotReplace(failed v1.Version, cause error) error {
 // warnOfLostSettings warns if v is unencrypted or can become latest, unlike the failed import that it replaces.
 func (p Publisher) warnOfLostSettings(failed, v v1.Version) {
 	if failed.Encrypted && v.EncryptionSet == "" {
-		p.warn(v.Name + " is not encrypted, unlike the failed import that it replaces; that needs --encryption-set")
+		p.warnf("%s is not encrypted, unlike the failed import that it replaces; that needs %s",
+			v.Name, remedy.EncryptionSet)
 	}
 	if slices.ContainsFunc(v.TargetRegions, func(t v1.TargetRegion) bool {
 		return excludedIn(failed, t.Name) && !excludedIn(v, t.Name)
 	}) {
-		p.warn(v.Name + " can become latest, unlike the failed import that it replaces; " +
-			"--exclude-from-latest prevents that")
+		p.warnf("%s can become latest, unlike the failed import that it replaces; "+
+			"%s prevents that", v.Name, remedy.ExcludeFromLatest)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/checksum"
+	"loggia/internal/remedy"
 	"loggia/transfer/image"
 )
 
@@ -121,13 +122,13 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 	case ctx.Err() != nil && err != nil:
 		return Result{}, ctx.Err()
 	case errors.Is(err, image.ErrChecksum):
-		return Result{}, conflict(have, fmt.Sprintf("already exists, and the source does not match --checksum (%v); "+
-			"check the checksum and the URL", err))
+		return Result{}, conflict(have, "already exists, and the source does not match %s (%v); "+
+			"check the checksum and the URL", remedy.Checksum, err)
 	case err != nil && sameFile:
 		return Result{}, cannotCure(have, fmt.Sprintf("this machine cannot read the source (%v)", err))
 	case err != nil:
-		return Result{}, conflict(have, fmt.Sprintf("already exists, and this machine cannot read the source to compare them (%v); "+
-			"use a new version number. An import that had a --checksum can be repeated without a download", err))
+		return Result{}, conflict(have, "already exists, and this machine cannot read the source to compare them (%v); "+
+			"use a new version number. An import that had a %s can be repeated without a download", err, remedy.Checksum)
 	}
 	for n, disk := range disks {
 		defer disk.Close()
@@ -147,7 +148,7 @@ func (o fromURL) compareChecksums(have v1.Version) (same bool, _ error) {
 		return false, nil
 	}
 	if !strings.EqualFold(sum, was.Checksum) {
-		return false, versionExists(have, "already exists, and was imported from a file with the checksum "+was.Checksum)
+		return false, versionExists(have, "already exists, and was imported from a file with the checksum %s", was.Checksum)
 	}
 	return was.Member == o.source.Member && was.AsIs == o.source.AsIs, nil
 }

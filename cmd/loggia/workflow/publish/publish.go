@@ -4,15 +4,14 @@ package publish
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 
 	"loggia/agent/localimage"
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/budget"
+	"loggia/internal/remedy"
 )
 
 // Publisher writes to one cluster.
@@ -26,6 +25,8 @@ type Publisher struct {
 	// Warn, if set, receives warnings, such as that the new version lacks something that the previous one has, or that
 	// the upload cannot be resumed.
 	Warn func(message string)
+	// Words name the remedies in warnings. Nil stands for the command line.
+	Words remedy.Words
 	// Created, if set, is told of each gallery and definition that is created because it was missing.
 	Created func(message string)
 	// Waiting, if set, is called when a long wait for the cluster begins. Its result is called when the wait ends.
@@ -153,7 +154,7 @@ func (p Publisher) uploadAndWrite(ctx context.Context, v v1.Version, request v1.
 	}
 
 	created, err := p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
-	if !errors.Is(err, gallery.ErrInvalid) || !strings.Contains(err.Error(), `unknown field "hostCaching"`) {
+	if !client.LacksField(err, "hostCaching") {
 		return created, err
 	}
 

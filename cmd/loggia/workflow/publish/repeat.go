@@ -10,6 +10,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/remedy"
 	transfer "loggia/transfer/publish"
 )
 
@@ -47,7 +48,7 @@ func (p Publisher) createOrRepeat(ctx context.Context, r Request, pl plan, from 
 		}
 		if !FailedImport(*have) {
 			if err := checkBases(r.Bases); err != nil {
-				p.warn(fmt.Sprintf("%v; it is ignored, because %s already exists", err, nameOf(*have)))
+				p.warnf("%v; it is ignored, because %s already exists", err, nameOf(*have))
 			}
 			pl.upload.Target = have.ID
 			return from.repeat(ctx, pl)
@@ -83,13 +84,19 @@ func (p Publisher) lostRace(ctx context.Context, pl plan, failure error) bool {
 	return now.ETag != before.ETag || !slices.Equal(now.Imports, before.Imports) // an import ends without a new etag
 }
 
-func conflict(v v1.Version, message string) error {
-	return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: nameOf(v), Message: message}
+// refusal is an error about v whose message may have remedies among its arguments.
+func refusal(kind gallery.Kind, v v1.Version, format string, args ...any) error {
+	message := remedy.Newf(format, args...)
+	return remedy.Carry(&gallery.Error{Kind: kind, Op: "publish", Resource: nameOf(v), Message: message.Error()}, message)
+}
+
+func conflict(v v1.Version, format string, args ...any) error {
+	return refusal(gallery.ErrConflict, v, format, args...)
 }
 
 // versionExists is the conflict with a version whose disks are not the requested ones.
-func versionExists(v v1.Version, message string) error {
-	return conflict(v, message+": the disks of a version cannot change; use a new version number")
+func versionExists(v v1.Version, format string, args ...any) error {
+	return conflict(v, "%s: the disks of a version cannot change; use a new version number", remedy.Newf(format, args...))
 }
 
 func otherContent(v v1.Version) error {
@@ -99,7 +106,8 @@ func otherContent(v v1.Version) error {
 // unfinishedImport is the conflict with a version whose import the request cannot join.
 func unfinishedImport(v v1.Version) error {
 	if hasFailedImport(v) {
-		return conflict(v, "already exists, and some of its disks could not be imported; delete it with loggia version delete")
+		return conflict(v, "already exists, and some of its disks could not be imported; delete it with %s",
+			remedy.DeleteVersion)
 	}
 	return conflict(v, "already exists, and is being imported from another source or with other options; "+
 		"wait for that to end (see loggia status), or delete the version")
@@ -110,13 +118,8 @@ func checkNotRevoked(v v1.Version) error {
 	if v.Revocation == nil {
 		return nil
 	}
-	return &gallery.Error{
-		Kind:     gallery.ErrRevoked,
-		Op:       "publish",
-		Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-		Message: fmt.Sprintf("already exists and was revoked: %s; publish a fixed build under a new number, "+
-			"or run loggia version revoke --undo", v.Revocation.Reason),
-	}
+	return refusal(gallery.ErrRevoked, v, "already exists and was revoked: %s; publish a fixed build under a new number, or %s",
+		v.Revocation.Reason, remedy.UndoRevocation)
 }
 
 // SameContent reports whether have consists of the disks of want, by their LUNs and roots, and has its scripts.
@@ -154,7 +157,7 @@ func (p Publisher) checkSameDisks(ctx context.Context, have v1.Version, r Reques
 		return err
 	}
 	if r.SHA256 && slices.ContainsFunc(have.Disks, func(d v1.Disk) bool { return d.SHA256 == "" }) {
-		return versionExists(have, "already exists without --sha256")
+		return versionExists(have, "already exists without %s", remedy.SHA256)
 	}
 	return nil
 }
@@ -170,10 +173,10 @@ func checkRepeats(have, want v1.Version) error {
 // checkSettings fails unless have has each setting that want names. The error starts with situation.
 func checkSettings(have, want v1.Version, situation string) error {
 	if want.EncryptionSet != "" && want.EncryptionSet != have.EncryptionSet {
-		return versionExists(have, "already exists without this --encryption-set")
+		return versionExists(have, "already exists without this %s", remedy.EncryptionSet)
 	}
 	if flag := unmetFlag(want, have); flag != "" {
-		return conflict(have, situation+", but "+flag+" differs; see loggia version update")
+		return conflict(have, "%s, but %s differs; see %s", situation, flag, remedy.UpdateVersion)
 	}
 	return nil
 }
@@ -185,7 +188,7 @@ func (p Publisher) cureRepeated(ctx context.Context, pl plan, r Request) (Result
 }
 
 // unmetFlag names a flag of the publish that the existing version does not satisfy, or returns "".
-func unmetFlag(want, have v1.Version) string {
+func unmetFlag(want, have v1.Version) remedy.Term {
 	if len(have.TargetRegions) == 0 { // its regions were removed, so Cure gives it those of the publish
 		want.TargetRegions = nil
 		want.Location = ""
@@ -196,23 +199,23 @@ func unmetFlag(want, have v1.Version) string {
 				(w.ReplicaCount == 0 || w.ReplicaCount == cmp.Or(h.ReplicaCount, have.ReplicaCount, 1)) &&
 				(w.StorageClass == "" || w.StorageClass == cmp.Or(h.StorageClass, have.StorageClass, string(gallery.StandardLRS)))
 		}) {
-			return "--regions"
+			return remedy.Regions
 		}
 	}
 	for key, value := range want.Tags {
 		if stored, ok := have.Tags[key]; !ok || stored != value {
-			return "--tag"
+			return remedy.Tag
 		}
 	}
 	included := func(t v1.TargetRegion) bool { return t.ExcludeFromLatest != nil && !*t.ExcludeFromLatest }
 	switch {
 	case want.Location != "" && string(gallery.NormalizeRegion(want.Location)) != have.Location:
-		return "--location"
+		return remedy.Location
 	case want.ExcludeFromLatest && (!have.ExcludeFromLatest ||
 		slices.ContainsFunc(have.TargetRegions, included) && !slices.ContainsFunc(want.TargetRegions, included)):
-		return "--exclude-from-latest"
+		return remedy.ExcludeFromLatest
 	case want.Priority != "" && want.Priority != cmp.Or(have.Priority, "normal"):
-		return "--priority"
+		return remedy.Priority
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/checksum"
+	"loggia/internal/remedy"
 	"loggia/transfer/image"
 )
 
@@ -109,7 +110,7 @@ func checkVersion(v v1.Version, sources []Source) (err error) {
 func checkBases(bases []string) error {
 	for _, base := range bases {
 		if _, err := gallery.ParseVersionRef("", base); err != nil {
-			return fmt.Errorf("--base %s: %w", base, err)
+			return remedy.Errorf("%s %s: %w", remedy.Base, base, err)
 		}
 	}
 	return nil
@@ -253,7 +254,7 @@ func (p Publisher) warnIfUEFI(ctx context.Context, g, i, version string) {
 	if err != nil || p.Warn == nil || d.HyperVGeneration != gallery.GenerationV2 || d.Architecture == gallery.ArchArm64 {
 		return
 	}
-	p.Warn(fmt.Sprintf("%s is partitioned for a BIOS and has no EFI partition, but %s/%s has the generation V2, "+
-		"which boots with UEFI; for BIOS, use a new definition: "+
-		"loggia image create %[2]s/%[3]s-bios --os-type %s --generation V1", version, g, i, d.OSType))
+	create := remedy.CreateDefinition.With(g+"/"+i+"-bios", d.OSType, gallery.GenerationV1)
+	p.warnf("%s is partitioned for a BIOS and has no EFI partition, but %s/%s has the generation V2, "+
+		"which boots with UEFI; for BIOS, use a new definition: %s", version, g, i, create)
 }

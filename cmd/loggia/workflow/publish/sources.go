@@ -3,7 +3,6 @@ package publish
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"loggia/api/client"
@@ -13,6 +12,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/progress"
+	"loggia/internal/remedy"
 )
 
 // DataDisk is a file that becomes a data disk.
@@ -27,7 +27,7 @@ func OpenSources(ctx context.Context, log progress.Log, file string, in imagefil
 	onRead func(lun int, path string, done, total int64)) ([]Source, error) {
 	for _, d := range dataDisks {
 		if d.LUN < 0 || d.LUN > gallery.MaxLUN {
-			return nil, clierr.Usagef("--data-disk: LUN %d of %s: must be 0 to %d", d.LUN, d.Path, gallery.MaxLUN)
+			return nil, clierr.Usagef("%s: LUN %d of %s: must be 0 to %d", remedy.DataDisk, d.LUN, d.Path, gallery.MaxLUN)
 		}
 	}
 	observed := func(in imagefile.Input, lun int, path string) imagefile.Input {
@@ -53,7 +53,8 @@ func OpenSources(ctx context.Context, log progress.Log, file string, in imagefil
 	for _, d := range dataDisks {
 		s := Source{LUN: d.LUN, Path: d.Path}
 		if s.LUN < len(disks)-1 {
-			err = clierr.Usagef("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.LUN, file, len(disks)-1)
+			err = clierr.Usagef("%s: LUN %d is taken by a disk of %s; use %d or higher",
+				remedy.DataDisk, s.LUN, file, len(disks)-1)
 		} else {
 			data := imagefile.Input{Format: in.Format, AsIs: in.AsIs}
 			s.Disk, err = imagefile.Open(ctx, log, s.Path, observed(data, s.LUN, s.Path), "")
@@ -85,19 +86,20 @@ func ResolveBases(ctx context.Context, cl *client.Client, values []string) ([]st
 		if arm.IsResourceID(base) {
 			name, of, err := arm.ParseResourceID(base)
 			if err != nil {
-				return nil, fmt.Errorf("--base: %w", err)
+				return nil, remedy.Errorf("%s: %w", remedy.Base, err)
 			}
 			sub, err := cl.SubscriptionID(ctx)
 			if err != nil {
 				return nil, err
 			}
 			if of.Subscription != string(sub) {
-				return nil, clierr.Usagef("--base: %q must be in the subscription of the new version, %s", base, sub)
+				return nil, clierr.Usagef("%s: %q must be in the subscription of the new version, %s",
+					remedy.Base, base, sub)
 			}
 			bases[i] = name
 		}
 		if _, err := param.SplitName(bases[i], 3); err != nil {
-			return nil, fmt.Errorf("--base: %w", err)
+			return nil, remedy.Errorf("%s: %w", remedy.Base, err)
 		}
 	}
 	return bases, nil

@@ -17,6 +17,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
+	"loggia/internal/remedy"
 	"loggia/internal/signature"
 	"loggia/internal/userdir"
 )
@@ -32,10 +33,10 @@ func (o *Options) Enabled() bool { return len(o.KeyFiles) > 0 }
 // Load reads the keys. It must precede Verify.
 func (o *Options) Load() error {
 	if o.Policy.SignedAs != "" && !o.Enabled() {
-		return clierr.Usagef("--signed-as needs --verify-key")
+		return clierr.Usagef("%s needs %s", remedy.SignedAs, remedy.VerifyKey)
 	}
 	for _, path := range o.KeyFiles {
-		keys, err := param.ParseFile("--verify-key", path, signature.ParsePublicKeys)
+		keys, err := param.ParseFile(remedy.VerifyKey, path, signature.ParsePublicKeys)
 		if err != nil {
 			return err
 		}
@@ -46,7 +47,7 @@ func (o *Options) Load() error {
 
 func CheckSignedAs(name string) error {
 	if _, err := param.SplitName(name, 2); name != "" && err != nil {
-		return fmt.Errorf("--signed-as %w", err)
+		return remedy.Errorf("%s %w", remedy.SignedAs, err)
 	}
 	return nil
 }
