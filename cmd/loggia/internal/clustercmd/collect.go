@@ -40,6 +40,9 @@ and deleted after the grace period (collection.grace). Packs that are mostly in 
 unreferenced data unless you pass --purge. A run also rewrites the scattered parts of the versions that
 latest and the channels name, so that they read fast (collection.defragment).
 
+If there is garbage, the command waits for the whole grace period, which is 2 hours by default.
+Ctrl-C or --no-wait ends the wait, but not the run.
+
 The command fails if a run aborts, or if --purge must leave a pack that a damaged version needs.
 "loggia operator gc status" shows the reason.`,
 	}
@@ -50,7 +53,7 @@ The command fails if a run aborts, or if --purge must leave a pack that a damage
 	f.BoolVar(&r.Accept, "accept-unexplained", false,
 		"also delete garbage that no deletion, expired claim or compaction accounts for, and versions that await a takeover")
 	f.BoolVar(&r.Purge, "purge", false, "repack every pack that contains unreferenced data (slower, more writes)")
-	f.BoolVar(&leave, "no-wait", false, "start the run without waiting for it")
+	f.BoolVar(&leave, "no-wait", false, "start the run without waiting for it or its grace period")
 	_ = cmd.MarkFlagRequired("region")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		if r.DryRun && r.Purge {

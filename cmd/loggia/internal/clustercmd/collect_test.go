@@ -16,6 +16,7 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
 )
 
@@ -26,6 +27,15 @@ func TestCollectSaysWhatItWaitsFor(t *testing.T) {
 		note := collectNote(v1.Collections{Value: []v1.Collection{state}}, time.Minute)
 		if !strings.Contains(note, want) || !strings.Contains(note, "--no-wait") {
 			t.Errorf("%s: %q lacks %q or --no-wait", state.State, note, want)
+		}
+	}
+}
+
+func TestCollectHelpWarnsOfTheWait(t *testing.T) {
+	help := collectCommand(&cli.Env{}).Long
+	for _, want := range []string{"waits for the whole grace period", "2 hours", "--no-wait"} {
+		if !strings.Contains(help, want) {
+			t.Errorf("the help lacks %q:\n%s", want, help)
 		}
 	}
 }
