@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,18 +64,41 @@ func cliReference(t *testing.T) string {
 		fmt.Fprintf(&b, "- %s %s\n", group.Title, strings.Join(links, ", "))
 	}
 	for _, cmd := range visibleCommands(root) {
-		flags := cmd.LocalFlags().FlagUsages()
-		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n```text\n%s\n", cmd.CommandPath(), cmd.Short, cmd.UseLine())
-		for _, section := range [][2]string{
-			{"", cmd.Long}, {"Aliases: ", strings.Join(cmd.Aliases, ", ")}, {"Flags:\n", flags}, {"Examples:\n", cmd.Example},
-		} {
-			if section[1] != "" {
-				fmt.Fprintf(&b, "\n%s%s\n", section[0], strings.TrimRight(section[1], "\n"))
-			}
-		}
-		b.WriteString("```\n")
+		b.WriteString(commandReference(cmd))
 	}
 	return b.String()
+}
+
+func commandReference(cmd *cobra.Command) string {
+	details := ""
+	for _, section := range [][2]string{
+		{"", cmd.Long},
+		{"Aliases: ", strings.Join(cmd.Aliases, ", ")},
+		{"Flags:\n", cmd.LocalFlags().FlagUsages()},
+		{"Examples:\n", referenceExamples(cmd)},
+	} {
+		if section[1] != "" {
+			details += fmt.Sprintf("\n%s%s\n", section[0], strings.TrimRight(section[1], "\n"))
+		}
+	}
+
+	heading := fmt.Sprintf("\n## %s\n\n%s.\n", cmd.CommandPath(), cmd.Short)
+	if details == "" && cmd.HasSubCommands() {
+		return heading
+	}
+	return fmt.Sprintf("%s\n```text\n%s\n%s```\n", heading, cmd.UseLine(), details)
+}
+
+// referenceExamples leaves out the examples that a group has inherited, because the page shows them under its subcommands.
+func referenceExamples(cmd *cobra.Command) string {
+	lines := strings.Split(cmd.Example, "\n")
+	if cmd.HasParent() {
+		for _, sub := range cmd.Commands() {
+			first, _, _ := strings.Cut(sub.Example, "\n")
+			lines = slices.DeleteFunc(lines, func(line string) bool { return line == first })
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func visibleCommands(cmd *cobra.Command) []*cobra.Command {
