@@ -87,3 +87,15 @@ func TestOldCAIsTrustedUntilRetired(t *testing.T) {
 		t.Error("replaying the log brought the retired CA back")
 	}
 }
+
+func TestLostKeyringAdmitsOnlyALaterCA(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Now()
+	later := &x509.Certificate{NotBefore: now.Add(-365 * day), NotAfter: now.Add(day + pki.CALife)}
+	for name, life := range map[string]time.Duration{"of release 0.9.0": pki.CALife, "that was extended": 2 * pki.CALife} {
+		earlier := &x509.Certificate{NotBefore: now.Add(-10 * time.Minute), NotAfter: now.Add(life)}
+		if lost := (Keyring{}); lost.admitsNodes(earlier, later) || !lost.admitsNodes(later, earlier) {
+			t.Errorf("a CA %s counts as the later one", name)
+		}
+	}
+}

@@ -86,7 +86,7 @@ func validCert(sealed *gallery.SealedKey, secret []byte, now time.Time) []byte {
 // keyring is lost, it trusts only a later CA, because an earlier one may be exposed.
 func (k Keyring) admitsNodes(other, own *x509.Certificate) bool {
 	if k.CA.Active == nil {
-		return other.NotBefore.After(own.NotBefore)
+		return pki.Created(other).After(pki.Created(own))
 	}
 	return slices.ContainsFunc(k.CA.All(), func(key *gallery.SealedKey) bool {
 		cert, err := pki.ParseCert(key.Cert)
