@@ -149,3 +149,15 @@ func FuzzKeyFile(f *testing.F) {
 		}
 	})
 }
+
+func TestArmorMayFollowBlankLines(t *testing.T) {
+	public, _ := classicKey()
+	file, key := encrypted("content", public)
+	text := bytes.NewBufferString(strings.Repeat(" \r\n", 100))
+	w := armor.NewWriter(text)
+	must(w.Write(file))
+	must(0, w.Close())
+	if got, err := decrypted(text.Bytes(), key); got != "content" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

@@ -60,7 +60,7 @@ func parseRecipient(text string) (key age.Recipient, err error) {
 	case strings.HasPrefix(text, hybridPublicPrefix):
 		key, err = age.ParseHybridRecipient(text)
 	case strings.HasPrefix(text, publicPrefix):
-		//lint:ignore SA1019 age-keygen creates such keys by default, and age before 1.3 reads no other kind
+		//lint:ignore SA1019 age-keygen before 1.4 creates such keys by default, and age before 1.3 reads no other kind
 		key, err = age.ParseX25519Recipient(text)
 	default:
 		return nil, fmt.Errorf("%.20q: must be a public key that starts with age1, not a path or an SSH key; "+

@@ -53,14 +53,21 @@ func (r *fileKeyRecorder) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []strin
 }
 
 func isEncrypted(start []byte) bool {
-	return bytes.HasPrefix(start, []byte(magic)) || bytes.HasPrefix(start, []byte(armor.Header))
+	return bytes.HasPrefix(start, []byte(magic)) || isArmored(start)
+}
+
+// maxLeadingSpace is how many bytes of blank lines age accepts before its armor.
+const maxLeadingSpace = 1024
+
+func isArmored(start []byte) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(start), []byte(armor.Header))
 }
 
 // Open returns the content of a file, which it decrypts if the file is encrypted. Reading fails where an encrypted file is
 // damaged or truncated.
 func Open(r io.Reader, identities ...Identity) (content io.Reader, encrypted bool, err error) {
 	buffered := bufio.NewReader(r)
-	start, err := buffered.Peek(len(armor.Header))
+	start, err := buffered.Peek(maxLeadingSpace + len(armor.Header))
 	switch {
 	case err != nil && err != io.EOF:
 		return nil, false, err
@@ -71,7 +78,7 @@ func Open(r io.Reader, identities ...Identity) (content io.Reader, encrypted boo
 	}
 
 	content = buffered
-	if string(start) == armor.Header {
+	if isArmored(start) {
 		content = armor.NewReader(buffered)
 	}
 	var keys []age.Identity
