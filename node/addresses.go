@@ -46,14 +46,6 @@ func (c searchedCluster) Dial(ctx context.Context, address string) (net.Conn, er
 	return c.n.port.Dial(ctx, port.ProtoPeer, address, "")
 }
 
-// restoredAt returns the generation with which the cluster was restored from a backup, or 0 if it was not.
-func (n *Node) restoredAt() uint64 {
-	if len(n.id.Former) == 0 {
-		return 0
-	}
-	return n.id.Generation
-}
-
 // formerMembers implements stores.FormerMembers.
 type formerMembers struct{ n *Node }
 
@@ -79,9 +71,27 @@ func (f formerMembers) WhoSees(ctx context.Context, store gallery.StoreID, nonce
 	return ""
 }
 
+func (f formerMembers) Caller() gallery.NodeID {
+	if f.n.id.Visitor != nil {
+		return f.n.id.Visitor.Node
+	}
+	return f.n.id.Node
+}
+
+func (f formerMembers) dial(ctx context.Context, address string) (conn net.Conn, node string, err error) {
+	if f.n.id.Visitor == nil {
+		return f.n.port.DialAny(ctx, port.ProtoPeer, address)
+	}
+	credentials, err := f.n.id.Visitor.Credentials(f.n.id.Cluster)
+	if err != nil {
+		return nil, "", err
+	}
+	return f.n.world.Network.DialAs(ctx, credentials, address)
+}
+
 // ask describes the node at address if it sees the probe. That node may have replaced the one in the backup.
 func (f formerMembers) ask(ctx context.Context, address string, store gallery.StoreID, nonce string) (string, error) {
-	conn, id, err := f.n.port.DialAny(ctx, port.ProtoPeer, address)
+	conn, id, err := f.dial(ctx, address)
 	if err != nil {
 		return "", err
 	}

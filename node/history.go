@@ -4,7 +4,6 @@ import (
 	"context"
 
 	v1 "loggia/api/v1"
-	"loggia/internal/printable"
 	"loggia/node/health"
 	"loggia/node/history"
 	"loggia/node/raftclient"
@@ -15,7 +14,7 @@ func (n *Node) newHistoryGuard() *history.Guard {
 	for _, s := range n.config.Stores {
 		stores = append(stores, s.Name)
 	}
-	return history.New(history.Options{
+	o := history.Options{
 		Client:  history.Client{Self: n.id.Node, Secret: n.id.Secret, Network: n.world.Network},
 		Address: n.config.Advertise,
 		Seeds:   n.config.Cluster.Join,
@@ -25,10 +24,11 @@ func (n *Node) newHistoryGuard() *history.Guard {
 		Timeout: n.dialTimeout(),
 		Now:     n.world.Now,
 		Log:     n.logger("history"),
-
-		Former:     n.id.Former,
-		RestoredAt: n.restoredAt(),
-	})
+	}
+	if n.id.Visitor == nil { // an exchange needs the same secret on both sides
+		o.Former, o.RestoredAt = n.id.Former, n.id.RestoredAt()
+	}
+	return history.New(o)
 }
 
 // checkHistory keeps a node from starting if it is a copy, was removed, or has lost entries that a peer has. Raft opens no
@@ -61,15 +61,6 @@ func (h heldState) Problems() (out []v1.Problem) {
 			kind = health.RestoredCopy
 		}
 		out = append(out, kind.New(v1.Problem{Subject: "cluster", Detail: split.Detail, Advice: split.Advice}))
-	}
-	for name, at := range h.n.history.Contested() {
-		path := h.n.config.Region + "/" + name
-		out = append(out, health.StoreContested.New(v1.Problem{
-			Subject: path,
-			Store:   path,
-			Detail:  "a copy of the cluster without its current secrets claimed the store; it was taken back at " + printable.Time(at),
-			Advice:  "replace the store's credentials, restart its nodes, and run `loggia verify --region " + h.n.config.Region + "`",
-		}))
 	}
 	if err := h.n.history.Outdated(); err != nil {
 		out = append(out, h.n.problem(health.OutdatedState, err.Error(), "Point clients at another node meanwhile."))

@@ -181,7 +181,7 @@ func (r *regional) buildStores() error {
 		History:      n.history,
 		SoleWriterAt: n.soleWriterAt,
 		Former:       formerMembers{n},
-		RestoredAt:   n.restoredAt(),
+		RestoredAt:   n.id.RestoredAt(),
 		Dial:         n.world.Store,
 		Connect:      n.world.Network.Dial,
 		Budget:       n.world.budget,

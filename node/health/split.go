@@ -19,11 +19,11 @@ var (
 	})
 )
 
-// StoreContested is raised only by a cluster whose secrets were replaced.
+// StoreContested is raised only by nodes of release 0.10.0.
 var StoreContested = register(Kind{
 	Code:     "store-contested",
 	Check:    "history",
 	Severity: failed,
-	Meaning:  "A copy of the cluster without its current secrets writes to a store",
+	Meaning:  "A node of release 0.10.0 has taken a store back from a copy of the cluster",
 	Runbook:  "operations/stolen.md#the-thief-still-reaches-a-store",
 })

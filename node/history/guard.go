@@ -102,11 +102,10 @@ type Guard struct {
 	unread    map[string]bool // the stores whose catalogs the node has not tried to read yet
 	readUntil time.Time       // requests wait for those until then
 	contacts  map[string]*contact
-	invited   map[string]bool      // the addresses that the node knows only because a successor has dialed it
-	rivals    map[string]rival     // by address
-	nonces    map[string]bool      // of this process's running requests
-	contested map[string]time.Time // by store; see NoteContested
-	unique    bool                 // a peer has found this process at the node's address
+	invited   map[string]bool  // the addresses that the node knows only because a successor has dialed it
+	rivals    map[string]rival // by address
+	nonces    map[string]bool  // of this process's running requests
+	unique    bool             // a peer has found this process at the node's address
 }
 
 // source says where a piece of evidence comes from: an object in a store, or the node at an address.
@@ -159,9 +158,7 @@ func New(o Options) *Guard {
 		contacts: map[string]*contact{},
 		invited:  map[string]bool{},
 		rivals:   map[string]rival{},
-
-		contested: map[string]time.Time{},
-		nonces:    map[string]bool{},
+		nonces:   map[string]bool{},
 	}
 	g.uptime.add(readSigned[spans](o.Secret, o.Dir, uptimeFile), g.started)
 	g.record.Store(new(o.readRecovery(o.Dir)))

@@ -86,7 +86,8 @@ func (u *uptime) extend(now time.Time) {
 	u.spans = u.spans.union(spans{{from.UnixMilli(), now.UnixMilli()}}, now)
 }
 
-// currentUptime returns the record up to this moment.
+// currentUptime returns the record up to this moment. Raft forgets a leader in its main loop, which may be waiting for the
+// disk. So the record can include a time without a quorum, for as long as the node's disk hangs.
 func (g *Guard) currentUptime() spans {
 	if _, _, known := g.raft.Leader(); known {
 		g.uptime.extend(g.o.Now())

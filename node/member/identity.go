@@ -28,9 +28,11 @@ type Identity struct {
 	Bootstrap  bool               `json:"bootstrap"`       // the node bootstraps its cluster and has not finished yet
 	Began      bool               `json:"began,omitempty"` // the node has had a Raft log
 
-	// Former holds the addresses of the members in the backup, if the cluster was restored at Generation. Those members
+	// Former holds the addresses of the members in the backup, if the cluster was restored; see RestoredAt. Those members
 	// may still run, and their stores must then be left alone.
 	Former []string `json:"former,omitempty"`
+	// Visitor is set if those members have other secrets than this node.
+	Visitor *Visitor `json:"visitor,omitempty"`
 }
 
 // The files of the data directory. All have mode 0600, and the directory has mode 0700.

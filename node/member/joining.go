@@ -49,6 +49,7 @@ type JoinResponse struct {
 	Gossip     []byte            `json:"gossip"`
 	Keyring    Keyring           `json:"keyring,omitzero"` // absent if the leader runs an older release
 	Former     []string          `json:"former,omitempty"` // see Identity.Former
+	Visitor    *Visitor          `json:"visitor,omitempty"`
 }
 
 // Local describes this node when it bootstraps or joins a cluster.
@@ -217,6 +218,7 @@ func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error
 		Secret:     a.Secret,
 		Gossip:     a.Gossip,
 		Former:     a.Former,
+		Visitor:    a.Visitor,
 	}
 	if err := l.Dir.saveJSON(keyringFile, a.Keyring); err != nil {
 		return id, err
@@ -310,6 +312,7 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 		Gossip:     d.Identity.Gossip,
 		Keyring:    keyringOf(d.State.View().Cluster()),
 		Former:     d.Identity.Former,
+		Visitor:    d.Identity.Visitor,
 	}, nil
 }
 

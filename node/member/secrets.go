@@ -23,9 +23,12 @@ func NewSecrets(id Identity, c *gallery.Cluster) (Identity, gallery.ClusterKeys,
 	if err != nil {
 		return id, keys, err
 	}
+	id.Visitor, err = visitorFor(id, c)
+	if err != nil {
+		return id, keys, err
+	}
 
 	id.Secret, id.Gossip = random(pki.SecretSize), random(gossipKeySize)
-	id.Former = nil // what the former members say no longer counts
 	keys.CA.Active = &gallery.SealedKey{Cert: old.CA.Active.Cert, Exposed: true}
 	keys.CA.Next = &gallery.SealedKey{Cert: next.CertPEM()}
 	if keys.CA.Active.Key, err = exposed.Seal(id.Secret); err != nil {

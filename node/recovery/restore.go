@@ -35,10 +35,12 @@ type Restored struct {
 	NewSecrets *SecretsReport `json:"newSecrets,omitempty"` // nil if the cluster keeps its secrets
 }
 
-// RestoreOptions change a restore. Each raises an older cluster version to the first that supports it.
+// RestoreOptions change a restore. The first two raise an older cluster version to the first that supports them.
 type RestoreOptions struct {
 	HoldDownloads bool
 	NewSecrets    bool
+	// Force makes the nodes take over their stores without asking the members in the backup.
+	Force bool
 	// Announce, if set, is called before the secrets are replaced.
 	Announce func(*SecretsReport)
 }
@@ -98,7 +100,9 @@ func RestoreWith(l member.Local, from io.Reader, o RestoreOptions) (out Restored
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {
 		out.Removed = append(out.Removed, n.ID)
-		id.Former = append(id.Former, n.Address)
+		if !o.Force {
+			id.Former = append(id.Former, n.Address)
+		}
 	}
 
 	var last []command.Command

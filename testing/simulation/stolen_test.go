@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,11 +19,11 @@ import (
 	"loggia/node"
 	"loggia/node/config"
 	"loggia/node/data/catalog"
-	"loggia/node/health"
 	"loggia/node/member"
 	"loggia/node/operatortoken"
 	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
+	"loggia/transfer/repository"
 )
 
 func (c *cluster) backupIn(region string) (backup []byte) {
@@ -192,44 +191,86 @@ func TestNewSecretsTakeOverLaterChanges(t *testing.T) {
 	})
 }
 
-// A restored backup gets a later generation than the cluster that has replaced its secrets.
-func TestStolenBackupTakesNoStore(t *testing.T) {
-	for _, thief := range []recovery.RestoreOptions{{}, {NewSecrets: true}} {
-		t.Run(fmt.Sprint("with new secrets: ", thief.NewSecrets), func(t *testing.T) {
-			withReleaseIn2027(t, func(c *cluster, e *entry) {
-				owner, backup := c.nodes[0], c.backupIn("a")
-				c.keepOnlyFirstWithNewSecrets()
-				<-time.After(10 * time.Second)
+func (c *cluster) ownerOfStore(region string) repository.Identity {
+	owner, err := repository.ReadIdentity(c.t.Context(), c.regions[region].store)
+	c.require(err)
+	return owner
+}
 
-				// First beside the running cluster, then alone with the store.
-				other := c.restoredBeside(owner, backup, thief)
-				c.start(other)
-				for range 10 {
-					<-time.After(3 * time.Second)
-					c.require(owner.Ready())
-				}
-				c.checkReports(health.StoreContested, "taken back", "a")
-				c.powerOff(owner, other)
-				other = c.restoredBeside(owner, backup, thief)
-				c.start(other)
-				<-time.After(30 * time.Second)
-				c.powerOff(other)
+// supersedeWithEarlierBackup replaces the secrets and stops the cluster. A backup from before that then runs on its store.
+func (c *cluster) supersedeWithEarlierBackup() (restored *machine, previous repository.Identity) {
+	backup := c.backupIn("a")
+	c.keepOnlyFirstWithNewSecrets()
+	<-time.After(10 * time.Second)
+	previous = c.ownerOfStore("a")
+	c.powerOff(c.nodes[0])
+	restored = c.restoredBeside(c.nodes[0], backup, recovery.RestoreOptions{NewSecrets: true})
+	c.start(restored)
+	c.ready(restored)
+	<-time.After(30 * time.Second)
+	return restored, previous
+}
 
-				c.start(owner)
-				c.checkServes(owner, e)
-				c.checkUnharmed(owner)
-				c.revokeIn("a", e)
-				id, err := owner.Dir().Load()
-				c.require(err)
-				keys, err := catalog.List(c.t.Context(), c.regions["a"].store, catalog.Prefix)
-				c.require(err)
-				if slices.ContainsFunc(keys, func(k catalog.Key) bool { return k.Generation != id.Generation }) ||
-					!strings.Contains(fmt.Sprint(c.catalogIn("a")), "unsafe") {
-					t.Errorf("the catalog is not that of generation %d with the revocation: %v", id.Generation, keys)
-				}
-			})
+func TestAbandonedClusterLeavesTheStore(t *testing.T) {
+	withReleaseIn2027(t, func(c *cluster, _ *entry) {
+		live, _ := c.supersedeWithEarlierBackup()
+		objects := func() string { return fmt.Sprint(c.ownerOfStore("a"), c.objectsIn("a", catalog.Prefix)) }
+		before, abandoned := objects(), c.nodes[0]
+		c.boot(abandoned)
+		c.supervise(30*time.Second, abandoned)
+		if abandoned.Node != nil && abandoned.Ready() == nil || objects() != before {
+			t.Error("the abandoned cluster uses the store")
+		}
+		c.require(live.Ready())
+	})
+}
+
+// Release 0.10.0 took a store back by overwriting its identity, and left the index segments of the later generation.
+func TestStoreThatWasTakenBackCollects(t *testing.T) {
+	withReleaseIn2027(t, func(c *cluster, e *entry) {
+		other, previous := c.supersedeWithEarlierBackup()
+		c.powerOff(other)
+		c.require(repository.OverwriteIdentity(c.t.Context(), c.regions["a"].store, previous))
+		c.start(c.nodes[0])
+		c.checkServes(c.nodes[0], e)
+		<-time.After(30 * time.Second)
+		c.asUserIn("a", func(cl *client.Client) {
+			c.require(cl.SwitchCollection(c.t.Context(), false))
+			asked, err := cl.Collect(c.t.Context(), v1.CollectRequest{Region: "a"})
+			c.require(err)
+			if run := c.awaitCollection(cl, "a", asked); run.Reason != "" {
+				t.Errorf("the collection has stopped: %+v", run)
+			}
 		})
-	}
+	})
+}
+
+func TestRestoreWithNewSecretsSparesAStoreInService(t *testing.T) {
+	withReleaseIn2027(t, func(c *cluster, _ *entry) {
+		takes := func(drill *machine) bool {
+			before := c.ownerOfStore("a")
+			c.start(drill)
+			<-time.After(15 * time.Second)
+			c.powerOff(drill)
+			return c.ownerOfStore("a") != before
+		}
+		restore := func(o recovery.RestoreOptions) *machine { return c.restoredBeside(c.nodes[0], c.backupIn("a"), o) }
+		if takes(restore(recovery.RestoreOptions{NewSecrets: true})) {
+			t.Error("a restore has taken the store")
+		}
+		rehearsal := restore(recovery.RestoreOptions{})
+		c.recoverWithNewSecrets(rehearsal)
+		if takes(rehearsal) {
+			t.Error("a drill that has replaced its secrets afterwards has taken the store")
+		}
+		c.keepOnlyFirstWithNewSecrets()
+		if takes(restore(recovery.RestoreOptions{NewSecrets: true})) {
+			t.Error("a restore has taken the store of a cluster whose active CA is exposed")
+		}
+		if !takes(restore(recovery.RestoreOptions{NewSecrets: true, Force: true})) {
+			t.Error("a forced restore has not taken the store")
+		}
+	})
 }
 
 // A cluster whose secrets were replaced still gives its stores up to its own restored backup.

@@ -87,7 +87,9 @@ func (l *listing) object(i blobstore.Info) error {
 		l.report.Foreign++
 		return nil
 	}
-	l.newestEpoch = max(l.newestEpoch, o.Epoch)
+	if l.first.Horizon == 0 || o.Epoch <= l.first.Horizon {
+		l.newestEpoch = max(l.newestEpoch, o.Epoch)
+	}
 	switch o.Kind {
 	case byte(pack.Data), byte(pack.Nodes):
 		return l.pack(o, i)

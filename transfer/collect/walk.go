@@ -38,6 +38,8 @@ type State struct {
 	// false for transfers and scrubs. If it is nil, all epochs count as this cluster's.
 	Leases      map[uint64]bool
 	LeasesSince uint64
+	// Horizon, unless it is 0, is the highest epoch that causes ErrForeign. Objects beyond it are left alone.
+	Horizon uint64
 
 	// Sought lists disks of the repository's domain that are damaged in another repository. Their existing chunks are kept
 	// for that repair. Parts of their trees that are not here are read through Options.Elsewhere.

@@ -55,8 +55,8 @@ func (w *worker) watchHead(ctx context.Context, r reading) error {
 	return err
 }
 
-// dropIllegitimate deletes the entries that a later generation has written to a store that this one has taken back. Only a
-// cluster whose secrets were replaced does that. cause is why the catalog could not be updated.
+// dropIllegitimate deletes the entries of a later generation in a store that release 0.10.0 has taken back from it. They
+// would stop the catalog and garbage collection for good. cause is why the catalog could not be updated.
 func (w *worker) dropIllegitimate(ctx context.Context, r reading, cause error) {
 	cluster := r.view.Cluster()
 	if !cluster.SecretsReplaced() || !errors.Is(cause, history.ErrBehind) && !errors.Is(cause, history.ErrForeign) {

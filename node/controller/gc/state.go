@@ -50,7 +50,7 @@ func (j *job) state() collect.State {
 // State returns the collector's input for a repository.
 func State(v *state.View, k gallery.RepositoryKey) collect.State {
 	row := v.Repository(k)
-	s := collect.State{Index: v.Index(), Segments: stores.Refs(row.Segments)}
+	s := collect.State{Index: v.Index(), Segments: stores.Refs(row.Segments), Horizon: stores.Horizon(v)}
 	s.Damaged, _ = row.Suspects()
 
 	for _, r := range v.ReplicasOfStore(k.Store) {

@@ -12,6 +12,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/config"
@@ -24,8 +25,6 @@ type History interface {
 	AdmitStore(ctx context.Context, name string, s blobstore.Store) error
 	NewerSegment(name string, finding error) error
 	ProveGeneration(*gallery.Cluster) []byte
-	IsSuccessor(generation uint64, proof []byte) bool
-	NoteContested(name string)
 }
 
 // dialAdmitted opens a store, and lets History read it before anything is written to it.
@@ -52,13 +51,19 @@ type history struct {
 // larger rollback, the catalog's signed head stops the node.
 const maxRollback = 1 << 20
 
+// Horizon returns the highest epoch that is evidence of a rollback. After new secrets, release 0.10.0 took stores back from
+// later generations, whose objects are still there.
+func Horizon(v *state.View) uint64 {
+	if c := v.Cluster(); c != nil && c.SecretsReplaced() {
+		return v.Index() + maxRollback
+	}
+	return math.MaxUint64
+}
+
 func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
 	h := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}
 	v := m.o.State.View()
-	limit := uint64(math.MaxUint64)
-	if v.Cluster().SecretsReplaced() {
-		limit = v.Index() + maxRollback
-	}
+	horizon := Horizon(v)
 	for _, key := range v.RepositoryKeys(s.id) {
 		keys, err := repository.NewKeys(string(key.Domain), key.Slot)
 		if err != nil {
@@ -69,7 +74,7 @@ func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
 			found[object.Key] = true
 			digits, _, _ := strings.Cut(strings.TrimPrefix(object.Key, prefix), "/")
 			epoch, err := strconv.ParseUint(digits, 16, 64)
-			if err == nil && epoch <= limit && strings.HasPrefix(object.Key, keys.Segments(epoch)) {
+			if err == nil && epoch <= horizon && strings.HasPrefix(object.Key, keys.Segments(epoch)) {
 				h.newest = max(h.newest, epoch)
 			}
 			return nil

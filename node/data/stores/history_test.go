@@ -26,8 +26,6 @@ type onNewerSegment func(error)
 func (onNewerSegment) AdmitStore(context.Context, string, blobstore.Store) error { return nil }
 
 func (onNewerSegment) ProveGeneration(*gallery.Cluster) []byte { return nil }
-func (onNewerSegment) IsSuccessor(uint64, []byte) bool         { return false }
-func (onNewerSegment) NoteContested(string)                    {}
 
 func (f onNewerSegment) NewerSegment(_ string, finding error) error {
 	f(finding)

@@ -58,9 +58,6 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		return "", err
 	}
 
-	if have, err = m.reclaim(ctx, c.Name, s, have); err != nil {
-		return "", err
-	}
 	if have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation < cluster.Generation {
 		// The cluster was recovered after the identity was written. Writing the new generation locks out nodes whose
 		// state is from before the recovery (C8).

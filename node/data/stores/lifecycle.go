@@ -208,9 +208,6 @@ func (m *Manager) monitor(ctx context.Context, name string, s *store, registered
 
 			bounded, cancel := context.WithTimeout(ctx, identityTimeout)
 			have, err := repository.ReadIdentity(bounded, s.store)
-			if err == nil && registered {
-				have, err = m.reclaim(bounded, name, withBriefRetries(s.writes.Store), have)
-			}
 			cancel()
 			cluster := m.o.State.View().Cluster()
 			if err == nil && registered && (have.Cluster != string(cluster.ID) || have.Generation > cluster.Generation) {

@@ -17,6 +17,8 @@ type FormerMembers interface {
 	// WhoSees returns a description of a former member that finds the probe object in the store (see
 	// Manager.SeesProbe). It returns "" if no member confirms that within a few seconds.
 	WhoSees(ctx context.Context, store gallery.StoreID, nonce string) string
+	// Caller returns the id in the certificate with which WhoSees asks.
+	Caller() gallery.NodeID
 }
 
 var errInUse = errors.New("the original cluster still uses this store")
@@ -51,45 +53,20 @@ func (m *Manager) proveGeneration(ctx context.Context, s blobstore.Store, cluste
 	return s.Put(ctx, repository.ProofKey, m.o.History.ProveGeneration(cluster))
 }
 
-// reclaim takes a store back from another generation that cannot prove its descent from this cluster, such as one that was
-// restored from a stolen backup. It does so only if the cluster's secrets were replaced. It returns the resulting identity.
-func (m *Manager) reclaim(ctx context.Context, name string, s blobstore.Store, have repository.Identity) (repository.Identity, error) {
-	cluster := m.o.State.View().Cluster()
-	want := have
-	want.Cluster, want.Region = string(cluster.ID), string(m.o.Region)
-	if !cluster.SecretsReplaced() || m.o.History == nil || want != have || have.Generation == cluster.Generation {
-		return have, nil
-	}
-	want.Generation = cluster.Generation
-	if have.Generation < cluster.Generation {
-		return want, m.takeOver(ctx, name, s, want)
-	}
-
-	proof, err := repository.ReadProof(ctx, s)
-	if err != nil || m.o.History.IsSuccessor(have.Generation, proof) {
-		return have, err
-	}
-	m.o.History.NoteContested(name)
-	m.o.Log.Warn("a copy of the cluster without its secrets has claimed the store; taking it back", "store", name)
-	if err := m.proveGeneration(ctx, s, cluster); err != nil {
-		return have, err
-	}
-	return want, repository.OverwriteIdentity(ctx, s, want)
-}
-
 // checkUnused returns errInUse if the original cluster still uses the store. It writes a probe object, and asks the
 // former members whether they see it. Comparing ids or locations would prove nothing: a copy of a store has the same id
 // and perhaps the same path, and one bucket can have several URLs.
 func (m *Manager) checkUnused(ctx context.Context, name string, s blobstore.Store, id gallery.StoreID) error {
 	nonce := uuid.NewString()
-	key := probeKey(m.o.Self, nonce)
+	key := probeKey(m.o.Former.Caller(), nonce)
 	if err := s.Put(ctx, key, nil); err != nil {
 		return err
 	}
 	member := m.o.Former.WhoSees(ctx, id, nonce)
 	if member != "" {
 		m.refusals.Store(name, failure.New(errInUse, member+" confirms it. For a restore drill, configure a copy of the store and "+
-			"restart this node. To replace the original cluster, stop all of its nodes and then restart this one"))
+			"restart this node. To replace the original cluster, stop all of its nodes and then restart this one. "+
+			"If that node is stolen, restore with --new-secrets --force"))
 	}
 	if err := s.Delete(ctx, key); err != nil {
 		m.o.Log.Warn("could not delete a probe object", "store", name, "key", key, "error", err)

@@ -37,6 +37,8 @@ func (o *original) WhoSees(ctx context.Context, store gallery.StoreID, nonce str
 	return ""
 }
 
+func (*original) Caller() gallery.NodeID { return testNodeID }
+
 // runManager runs a manager for a second and leaves it running. With former, the cluster was restored at generation 2.
 func runManager(t *testing.T, l *log, bucket blobstore.Store, former FormerMembers) (m *Manager, stop func()) {
 	o := Options{

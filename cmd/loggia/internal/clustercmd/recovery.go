@@ -34,13 +34,18 @@ FILE may be - for standard input.
 Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
 "loggia operator recover".
 
-After a theft, --new-secrets replaces the cluster secret and all keys; see "loggia help stolen".`,
+After a theft, --new-secrets replaces the cluster secret and all keys; see "loggia help stolen". Do not use it
+for a drill. With or without it, the nodes leave alone a store that the original cluster says it has in service.`,
 	}
 	options := servercmd.NodeFlags(cmd)
 	addIdentityFlag(cmd)
 	hold := addHoldDownloadsFlag(cmd)
 	newSecrets := addNewSecretsFlag(cmd)
+	force := cmd.Flags().Bool("force", false, "with --new-secrets: take over the stores even if a node of the original cluster uses them")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *force && !*newSecrets {
+			return clierr.Usagef("--force needs --new-secrets, because it is for stolen nodes; otherwise stop the original cluster")
+		}
 		o, err := options()
 		if err != nil {
 			return clierr.Usage(err)
@@ -51,10 +56,11 @@ After a theft, --new-secrets replaces the cluster secret and all keys; see "logg
 		}
 		defer from.Close()
 		board := progress.NewTransient(env.UI.Err)
-		with := recovery.RestoreOptions{HoldDownloads: *hold, NewSecrets: *newSecrets, Announce: func(r *recovery.SecretsReport) {
+		with := recovery.RestoreOptions{HoldDownloads: *hold, NewSecrets: *newSecrets, Force: *force}
+		with.Announce = func(r *recovery.SecretsReport) {
 			board.Close()
 			printEnded(env.UI, r)
-		}}
+		}
 		r, err := node.RestoreWith(o, env.Version, board.Reader("restore", from, from.size), slog.New(slog.DiscardHandler), with)
 		board.Close()
 		if err != nil {
