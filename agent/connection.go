@@ -99,8 +99,14 @@ func (s *syncer) learn(told v1.Connection, first bool) error {
 	misled := first && chosen && cmp.Or(told.ServedFrom, told.NodeRegion) != cmp.Or(s.Region, c.Region)
 	c.NodesFirst = !c.Own && (old.NodesFirst || misled || c.lists(c.File[0]))
 
+	dropped := s.Client.UnlistedCAs(told)
 	for _, ca := range old.CAs {
-		if fingerprint := client.Fingerprint(ca); !slices.Contains(told.CAs, ca) && !slices.Contains(c.Retired, fingerprint) {
+		if !slices.Contains(told.CAs, ca) {
+			dropped = append(dropped, client.Fingerprint(ca))
+		}
+	}
+	for _, fingerprint := range dropped {
+		if !slices.Contains(c.Retired, fingerprint) {
 			c.Retired = append(c.Retired[max(0, len(c.Retired)+1-maxRetiredCAs):], fingerprint)
 		}
 	}
@@ -137,7 +143,10 @@ func (a *agent) region() string {
 
 // known returns only what would outlast a restart. The caller holds the lock.
 func (a *agent) known() *v1.KnownConnection {
-	known := &v1.KnownConnection{Addresses: a.Client.Addresses()}
+	known := &v1.KnownConnection{
+		Addresses:  a.Client.Addresses(),
+		Configured: a.Client.ConfiguredTrust(a.stored.Connection, a.stored.Retired),
+	}
 	for _, node := range a.stored.Addresses {
 		if !slices.Contains(known.Addresses, node.URL) {
 			known.Addresses = append(known.Addresses, node.URL)

@@ -29,8 +29,10 @@ func (c *fakeCluster) tell(region string, cas ...string) {
 	})
 }
 
-func otherCA(t *testing.T) string {
-	ca, err := pki.NewCA("other", time.Now())
+func otherCA(t *testing.T) string { return clusterCA(t, "other", 0) }
+
+func clusterCA(t *testing.T, cluster string, age time.Duration) string {
+	ca, err := pki.NewCA(cluster, time.Now().Add(-age))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,6 +86,22 @@ func TestLearnedCAsAreTrustedUntilTheyAreRetired(t *testing.T) {
 		h.tell("west", served) // a restore
 		h.must(os.Remove(filepath.Join(h.state, "connection.json")))
 		h.once()
+	})
+}
+
+func TestRetiredCAsOfTheFileAreDroppedAndOthersStay(t *testing.T) {
+	test(t, func(h *host) {
+		operators, foreign := h.access.CAPEM, clusterCA(h.t, "other", 3*time.Hour)
+		retired, active, aborted := clusterCA(h.t, "own", 2*time.Hour), clusterCA(h.t, "own", time.Hour), clusterCA(h.t, "own", 0)
+		h.access.CAPEM = operators + foreign + retired + active + aborted
+		h.tell("west", active)
+		h.release("1.0.0")
+		for range 2 {
+			h.once()
+			if got := h.report.Connection.Configured.CAs; !slices.Equal(got, []string{client.Fingerprint(operators), client.Fingerprint(foreign)}) {
+				h.t.Errorf("of its file, the agent trusts %q", got)
+			}
+		}
 	})
 }
 

@@ -138,7 +138,7 @@ func New(o Options) (*Client, error) {
 
 	c.transport.dial = o.Dial
 	c.transport.idleTimeout = o.IdleTimeout
-	c.transport.trust(roots)
+	c.transport.trust(roots, learnedCAs{})
 	c.http = &http.Client{Transport: &c.transport, CheckRedirect: sameResource}
 	return c, nil
 }

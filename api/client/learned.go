@@ -119,29 +119,31 @@ func (c *Client) ReturnToPreferred(ctx context.Context) {
 // The client tries these addresses after its configured ones. Unless cluster.Own is set, it then sorts all addresses,
 // so that the nodes of cluster.Region come first and the nodes of other regions last.
 //
-// The client trusts these CAs in addition to its configured ones. It stops trusting a CA from Options.CACert or
-// Options.CAPEM whose Fingerprint is in retired.
+// The client trusts these CAs in addition to its configured ones. Of those, or of the system's, it stops trusting a CA
+// whose Fingerprint is in retired, and one that the same cluster has created before the newest of these.
 func (c *Client) Learn(cluster v1.Connection, retired []string) error {
 	list, err := c.extend(cluster.Addresses, cluster.Region)
 	if err != nil {
 		return err
 	}
 
+	learned := newLearnedCAs(cluster.CAs, retired)
 	roots := x509.NewCertPool()
 	if c.ownCAs == nil {
 		if system, err := x509.SystemCertPool(); err == nil {
 			roots = system
 		}
 	}
-	for block, rest := pem.Decode(c.ownCAs); block != nil; block, rest = pem.Decode(rest) {
-		if text := pem.EncodeToMemory(block); !slices.Contains(retired, Fingerprint(string(text))) {
-			roots.AppendCertsFromPEM(text)
-		}
+	for _, ca := range slices.DeleteFunc(certificatesIn(c.ownCAs), learned.excludes) {
+		roots.AddCert(ca)
 	}
 	if len(cluster.CAs) == 0 || slices.ContainsFunc(cluster.CAs, func(ca string) bool { return !roots.AppendCertsFromPEM([]byte(ca)) }) {
 		return errors.New("the cluster's CAs must be certificates in PEM")
 	}
-	c.transport.trust(roots)
+	if c.ownCAs != nil {
+		learned = learnedCAs{} // roots has no excluded CA, so connections can stay open while it is the same
+	}
+	c.transport.trust(roots, learned)
 
 	current := c.base(c.current.Load())
 	var home []*url.URL
@@ -167,15 +169,22 @@ type trustingTransport struct {
 	dial        func(ctx context.Context, network, addr string) (net.Conn, error) // Options.Dial
 	idleTimeout time.Duration
 	current     atomic.Pointer[http.Transport]
+	learned     atomic.Pointer[learnedCAs] // of current
 }
 
 // trust sets the CAs, or the system's if roots is nil. If they differ from the previous ones, no later request uses an
 // earlier connection or TLS session.
-func (t *trustingTransport) trust(roots *x509.CertPool) {
-	if old := t.current.Load(); old != nil && old.TLSClientConfig.RootCAs.Equal(roots) {
+func (t *trustingTransport) trust(roots *x509.CertPool, learned learnedCAs) {
+	previous := t.learned.Swap(&learned)
+	if old := t.current.Load(); old != nil && old.TLSClientConfig.RootCAs.Equal(roots) && learned.equal(*previous) {
 		return
 	}
-	next := transport(&tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(16), RootCAs: roots})
+	next := transport(&tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		ClientSessionCache: tls.NewLRUClientSessionCache(16),
+		RootCAs:            roots,
+		VerifyConnection:   learned.verify,
+	})
 	next.IdleConnTimeout = cmp.Or(t.idleTimeout, next.IdleConnTimeout)
 	if t.dial != nil {
 		next.Proxy = nil

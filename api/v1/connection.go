@@ -23,10 +23,18 @@ type Connection struct {
 	Own        bool   `json:"own,omitempty"` // Addresses are the host's own, which are not sorted by region
 }
 
-// KnownConnection is what an agent would use after a restart. A node keeps the first 32 addresses and 2 CAs.
+// KnownConnection is what an agent would use after a restart. A node keeps the first 31 addresses and 2 learned CAs.
 type KnownConnection struct {
 	Addresses []string `json:"addresses"`     // those of its file, then those that it has learned
 	CAs       []string `json:"cas,omitempty"` // the SHA-256 of each CA that it has learned, as in CA.Fingerprint
+	// Configured is what it trusts besides CAs. Agents up to 0.10.0 omit it.
+	Configured *ConfiguredTrust `json:"configured,omitempty"`
+}
+
+// ConfiguredTrust is what a client still trusts because of its own configuration.
+type ConfiguredTrust struct {
+	CAs    []string `json:"cas,omitempty"`    // the SHA-256 of each, as in CA.Fingerprint; at most 16
+	System bool     `json:"system,omitempty"` // it uses the system's trust store
 }
 
 // StrandedQuery describes a change of the cluster. Exactly one field is set.

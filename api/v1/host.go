@@ -35,10 +35,13 @@ type Host struct {
 
 	Pins map[string]string `json:"pins,omitempty"` // versions by GALLERY/IMAGE
 
-	// Lists omit these three.
+	// Lists omit these four.
 	Events     []HostEvent `json:"events,omitempty"`     // the last 12, newest first
 	Addresses  []string    `json:"addresses,omitempty"`  // at which it reaches the cluster, in place of the nodes'
-	TrustedCAs []string    `json:"trustedCAs,omitempty"` // the first digits of the SHA-256 of each CA that its agent has stored
+	TrustedCAs []string    `json:"trustedCAs,omitempty"` // the first digits of the SHA-256 of each CA that its agent trusts
+	// OtherCAs says what the agent trusts besides TrustedCAs: none, system (the system's trust store), more (further CAs of
+	// its file) or unknown (its file's CAs are not reported, and may include a retired one).
+	OtherCAs string `json:"otherCAs,omitempty"`
 
 	// Only the response that creates or rotates the credential has these two.
 	Token string        `json:"token,omitempty"`
@@ -161,3 +164,11 @@ type Holders struct {
 	Passed  int    `json:"passed,omitempty"`
 	Warning string `json:"warning,omitempty"` // what speaks against releasing the version
 }
+
+// The values of Host.OtherCAs.
+const (
+	OtherCAsNone    = "none"
+	OtherCAsSystem  = "system"
+	OtherCAsMore    = "more"
+	OtherCAsUnknown = "unknown"
+)

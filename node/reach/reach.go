@@ -21,7 +21,8 @@ const (
 	maxNodes     = 16 // in the list that a client gets
 	maxHomeNodes = 8  // at the start of that list, so that a large region leaves room for the others
 
-	// The cluster stores short digests of what an agent knows, at most 256 bytes for each host.
+	// The cluster stores short digests of what an agent knows, at most maxKnownBytes for each host.
+	maxKnownBytes     = 256
 	maxKnownAddresses = 32
 	maxKnownCAs       = 2
 	caDigits          = 16
@@ -123,14 +124,14 @@ func Record(v *state.View, agent *gallery.HostAgent, known *v1.KnownConnection, 
 	if !agent.Learns {
 		known = &v1.KnownConnection{Addresses: []string{called}}
 	}
-	var addresses, cas []string
+	var addresses []string
 	for _, address := range known.Addresses[:min(len(known.Addresses), maxKnownAddresses)] {
 		addresses = append(addresses, addressKey(address))
 	}
-	for _, ca := range known.CAs[:min(len(known.CAs), maxKnownCAs)] {
-		if _, err := hex.DecodeString(ca); err == nil && len(ca) >= caDigits {
-			cas = append(cas, strings.ToLower(ca[:caDigits]))
-		}
+	cas := caKeys(known.CAs[:min(len(known.CAs), maxKnownCAs)])
+	if known.Configured != nil && v.Cluster().Version >= feature.HostTrust {
+		addresses = addresses[:min(len(addresses), maxAddressesWithTrust)]
+		cas = withConfigured(cas, known.Configured, maxKnownBytes-len(strings.Join(addresses, " ")))
 	}
 	agent.Addresses, agent.CAs = strings.Join(addresses, " "), strings.Join(cas, " ")
 }

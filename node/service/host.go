@@ -144,8 +144,8 @@ func (s *Hosts) describe(ctx context.Context, row *gallery.Host) v1.Host {
 	out := []v1.Host{hostview.New(s.o.State.View()).Describe(row)}
 	s.addContacts(ctx, row.Ref.Subscription, out)
 	out[0].Addresses = row.Addresses
-	if status := s.o.State.View().HostStatus(row.Ref); status != nil && status.Agent.CAs != "" {
-		out[0].TrustedCAs = strings.Fields(status.Agent.CAs)
+	if status := s.o.State.View().HostStatus(row.Ref); status != nil {
+		out[0].TrustedCAs, out[0].OtherCAs = reach.Trust(status.Agent)
 	}
 	return out[0]
 }

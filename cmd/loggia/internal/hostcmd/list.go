@@ -198,6 +198,7 @@ func details(h v1.Host) (t output.Table) {
 	t.Detail("Agent", strings.TrimSpace(h.Agent+" "+h.Platform))
 	t.Detail("Addresses", strings.Join(h.Addresses, ", "))
 	t.Detail("Trusted CAs", strings.Join(h.TrustedCAs, ", "))
+	t.Detail("Also trusts", otherCAsText[h.OtherCAs])
 
 	for _, i := range h.Images {
 		t.Detail("Follows", fmt.Sprintf("%s (%s): %s", i.Follow, i.Driver, i.State))
@@ -230,4 +231,10 @@ func details(h v1.Host) (t output.Table) {
 
 	t.Detail("Events", eventLines(h)...)
 	return t
+}
+
+var otherCAsText = map[string]string{
+	v1.OtherCAsSystem:  "the system's CAs, except this cluster's retired ones",
+	v1.OtherCAsMore:    "further CAs of its file",
+	v1.OtherCAsUnknown: "the CAs of its file, perhaps a retired one; upgrade the agent and all nodes to list them",
 }
