@@ -36,6 +36,8 @@ type ActivityPage struct {
 	Value []gallery.Event `json:"value"`
 	Next  uint64          `json:"next,omitempty"` // cursor of the next page, which may be empty
 	Head  uint64          `json:"head"`           // sequence number of the newest event in the log
+	// TokenCallers is set on the first page if the query's caller names tokens. Their events are recorded under these callers.
+	TokenCallers []string `json:"tokenCallers,omitempty"`
 }
 
 // ActivityVerified describes an intact hash chain.

@@ -41,7 +41,11 @@ func (s *Activity) Activity(ctx context.Context, q v1.ActivityQuery) (v1.Activit
 		return v1.ActivityPage{}, errorf(gallery.ErrNotAllowed,
 			"the activity log starts with cluster version %d; finish the upgrade first", feature.ActivityLog)
 	}
-	return s.o.Activity.Query(ctx, q, visible)
+	page, err := s.o.Activity.Query(ctx, q, visible)
+	if err == nil && q.Caller != "" && q.Cursor == 0 {
+		page.TokenCallers = s.tokenCallers(ctx, q.Caller, len(page.Value) == 0)
+	}
+	return page, err
 }
 
 // activityScopes returns the scopes whose events the caller may read. A role at the root covers only its own tenant's

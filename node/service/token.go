@@ -38,6 +38,7 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 	if life > 0 {
 		t.Expires = time.Now().Add(life)
 	}
+	ctx = withTokenRecord(ctx, s.o.State.View(), &t)
 	if t, err = put[gallery.AccessToken](ctx, s.core, &command.AccessTokenPut{Token: t}); err != nil {
 		return t, "", err
 	}
@@ -47,8 +48,11 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 
 func (s *Identity) DeleteToken(ctx context.Context, id string) error {
 	v := s.o.State.View()
-	if t := v.AccessToken(gallery.TokenID(id)); t != nil && !s.mayTouch(ctx, v, t) {
-		return notFound("delete token", id)
+	if t := v.AccessToken(gallery.TokenID(id)); t != nil {
+		if !s.mayTouch(ctx, v, t) {
+			return notFound("delete token", id)
+		}
+		ctx = withTokenRecord(ctx, v, t)
 	}
 	_, err := s.propose(ctx, &command.AccessTokenDelete{ID: gallery.TokenID(id)})
 	return err

@@ -21,7 +21,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
-	"loggia/internal/printable"
 	"loggia/internal/progress"
 	"loggia/internal/textinput"
 )
@@ -37,7 +36,10 @@ func Activity(env *cli.Env) *cobra.Command {
 		Short:   "Show who changed or downloaded what",
 		GroupID: cli.GroupAccess,
 		Long: `Show the newest events of the activity log that you may read, oldest first.
-The log has the writes, denied requests and downloads of the last 90 days.`,
+The log has the writes, denied requests and downloads of the last 90 days.
+
+A subscription or resource group from the environment or the context narrows the result. Backups, tokens and
+principals lie outside subscriptions; --scope / includes them.`,
 		Args: cobra.MaximumNArgs(1),
 		Example: `  loggia activity prod/debian --since 7d
   loggia activity --category Security --follow`,
@@ -46,7 +48,7 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 	var q v1.ActivityQuery
 	f := cmd.Flags()
 	input.AddScopeFlag(f)
-	f.StringVar(&q.Caller, "caller", "", "only events of this principal or token, by name or id")
+	f.StringVar(&q.Caller, "caller", "", "only events of this principal (name or id) or operator token (name)")
 	f.StringVar(&q.Status, "status", "", "only Succeeded, Failed or Accepted events")
 	f.StringVar(&q.Category, "category", "", "only Administrative (writes), Security (denied) or DataAccess (downloads) events")
 	f.StringVar(&q.CorrelationID, "correlation-id", "", "only events of the request with this correlation id")
@@ -77,6 +79,8 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 		if err != nil {
 			return err
 		}
+		narrowed := len(args) == 0 && noteInheritedScope(cmd, env, cl, q, *follow)
+		noteOmissions(env.UI, q, past, narrowed)
 
 		layout := wideEventTable
 		if !*wide && env.UI.PrintsTables() {
@@ -84,9 +88,6 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 		}
 		if *follow {
 			return followActivity(cmd.Context(), env.UI, cl, q, past, layout)
-		}
-		if past.Next != 0 && !f.Changed("limit") {
-			fmt.Fprintf(env.UI.Err, "showing the newest %s; use --limit for more\n", printable.Count(q.Limit, "event"))
 		}
 		return env.UI.Print(past.Value, layout(past.Value))
 	})
@@ -109,19 +110,27 @@ func parsePastTime(flag, text string, into *time.Time) (err error) {
 	return nil
 }
 
-// newestEvents returns the last q.Limit events, oldest first, and the head of the log when it started.
+// newestEvents returns the last q.Limit events, oldest first, and the head of the log when it started. Next is set only if
+// an earlier event matches too.
 func newestEvents(ctx context.Context, cl *client.Client, q v1.ActivityQuery) (v1.ActivityPage, error) {
 	all := v1.ActivityPage{Value: []gallery.Event{}}
 	wanted := q.Limit
 	for {
-		q.Cursor = all.Next
-		q.Limit = min(wanted-len(all.Value), v1.MaxActivityLimit)
+		q.Limit = min(wanted+1-len(all.Value), v1.MaxActivityLimit)
 		page, err := cl.Activity(ctx, q)
-		all = v1.ActivityPage{Value: append(all.Value, page.Value...), Next: page.Next, Head: cmp.Or(all.Head, page.Head)}
-		if err != nil || all.Next == 0 || len(all.Value) >= wanted {
+		if q.Cursor == 0 {
+			all.Head, all.TokenCallers = page.Head, page.TokenCallers
+		}
+		all.Value = append(all.Value, page.Value...)
+		if len(all.Value) > wanted {
+			all.Value = all.Value[:wanted]
+			all.Next = all.Value[wanted-1].Sequence
+		}
+		if err != nil || page.Next == 0 || all.Next != 0 {
 			slices.Reverse(all.Value)
 			return all, err
 		}
+		q.Cursor = page.Next
 	}
 }
 

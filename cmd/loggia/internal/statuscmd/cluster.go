@@ -78,6 +78,7 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 	}
 	if s.Next != "" {
 		t.Add("next page", "--after "+s.Next)
+		ui.Notef("showing the first %s; use --limit or --after for more", printable.Count(len(s.Versions), "version"))
 	}
 
 	if !wide {
