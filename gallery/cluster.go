@@ -234,4 +234,12 @@ type BackupStatus struct {
 	Interval    time.Duration `cbor:"2,keyasint,omitempty"`
 	Last        int64         `cbor:"3,keyasint,omitempty"` // Unix time of the newest backup there; 0: none
 	Error       string        `cbor:"4,keyasint,omitempty"` // of the last attempt
+	// Format is BackupPlain or BackupEncrypted, or empty if the node has not reported it.
+	Format string `cbor:"5,keyasint,omitempty" json:",omitempty" since:"19"`
 }
+
+// The values of BackupStatus.Format.
+const (
+	BackupPlain     = "plain"
+	BackupEncrypted = "encrypted"
+)

@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/feature"
 	"loggia/internal/hostfs"
 	"loggia/node/controller/backup"
 )
@@ -69,6 +70,9 @@ func (h machineHealth) report(ctx context.Context) error {
 			}
 		}
 		health.Backups = h.backups.Status()
+		if n.clusterVersion() < feature.BackupFormats {
+			health.Backups.Format = ""
+		}
 		row := n.machine.View().Node(n.id.Node)
 		if row == nil || row.Health == health || !command.Allowed(command.KindNodeReportHealth, n.clusterVersion()) {
 			continue

@@ -196,6 +196,10 @@ func (o *Options) read(file string) (warnings []string, _ error) {
 	for _, warning := range root.Warnings() {
 		warnings = append(warnings, "configuration "+file+": "+warning)
 	}
+	if at := root.At("backups", "encryption"); at.Blank() {
+		warning := at.Errorf("is empty, so backups are not encrypted; set recipients below it, or remove the key")
+		warnings = append(warnings, "configuration "+file+": "+warning.Error())
+	}
 	return warnings, nil
 }
 

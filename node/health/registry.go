@@ -172,6 +172,13 @@ var (
 		Alert:    "LoggiaBackupOverdue",
 		Follows:  []*Kind{NodeDown, BackupFailed},
 	})
+	BackupUnencrypted = register(Kind{
+		Code:     "backup-unencrypted",
+		Check:    "backup",
+		Severity: warning,
+		Meaning:  "A node writes unencrypted backups, while another one encrypts",
+		Runbook:  "operations/recovery.md#encrypted-backups",
+	})
 	BackupExposed = register(Kind{
 		Code:     "backup-exposed",
 		Check:    "backup",

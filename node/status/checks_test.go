@@ -14,6 +14,9 @@ func TestOperationalProblems(t *testing.T) {
 	backups := func(age time.Duration) gallery.NodeHealth {
 		return gallery.NodeHealth{Backups: gallery.BackupStatus{Interval: time.Hour, Last: now.Add(-age).Unix()}}
 	}
+	writes := func(format string) gallery.NodeHealth {
+		return gallery.NodeHealth{Backups: gallery.BackupStatus{Format: format}}
+	}
 	for _, c := range []struct {
 		name, want        string
 		gcOff, unreadable bool
@@ -23,6 +26,9 @@ func TestOperationalProblems(t *testing.T) {
 		{name: "two at once", gcOff: true, unreadable: true, want: "warning gc,failed encryption"},
 		{name: "low disk", a: gallery.NodeHealth{LowDisk: gallery.Capacity{Total: 100, Free: 1}}, want: "warning disk"},
 		{name: "one node has a new backup", a: backups(9 * time.Hour), b: backups(time.Hour)},
+		{name: "plain beside encrypted", a: writes(gallery.BackupPlain), b: writes(gallery.BackupEncrypted), want: "warning backup"},
+		{name: "all plain", a: writes(gallery.BackupPlain), b: writes(gallery.BackupPlain)},
+		{name: "format not reported", a: backups(time.Hour), b: writes(gallery.BackupEncrypted)},
 		{name: "old backups", a: backups(3 * time.Hour), want: "failed backup"},
 		{name: "never backed up", a: gallery.NodeHealth{Backups: gallery.BackupStatus{Interval: time.Hour, Error: "broken"}},
 			want: "warning backup,failed backup"},

@@ -63,6 +63,7 @@ var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	dataProblems,
 	dataDiskProblems,
 	backupProblems,
+	plainBackups,
 	MirrorProblems,
 	latestProblems,
 	feedProblems,

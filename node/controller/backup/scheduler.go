@@ -78,9 +78,10 @@ func New(o Options) (*Scheduler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("backups.s3: %w", err)
 	}
-	status := gallery.BackupStatus{Destination: gallery.ErrorText(description), Interval: o.Config.Interval}
+	status := gallery.BackupStatus{Destination: gallery.ErrorText(description), Interval: o.Config.Interval, Format: gallery.BackupPlain}
 	s := &Scheduler{o: o, destination: d, status: status, damaged: map[string]bool{}}
 	if o.Config.Encryption != nil {
+		s.status.Format = gallery.BackupEncrypted
 		if s.recipients, err = agefile.ParseRecipients(o.Config.Encryption.Recipients); err != nil {
 			return nil, fmt.Errorf("backups.encryption.recipients: %w", err)
 		}
