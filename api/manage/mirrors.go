@@ -112,6 +112,8 @@ func toMirror(m resource.Mirror) v1.Mirror {
 		File:           m.File,
 		Waiting:        m.Waiting,
 		OfferedRevoked: m.OffersRevoked,
+		Orphaned:       m.Orphaned,
+		Adoptable:      m.Adoptable,
 	}
 
 	if s.Offered != nil {

@@ -16,6 +16,8 @@ type Mirror struct {
 	Waiting string // why it does not run
 	// OffersRevoked says that Status.Offered is revoked, or was when it was deleted.
 	OffersRevoked bool
+
+	Orphaned, Adoptable bool // see v1.Mirror
 }
 
 // MirrorPreview is what a mirror would import.

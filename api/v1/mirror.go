@@ -46,6 +46,10 @@ type Mirror struct {
 	Offered string `json:"offered,omitempty"` // the version whose content the source had at the last successful check
 	// OfferedRevoked says that this version is revoked, or was when it was deleted.
 	OfferedRevoked bool `json:"offeredRevoked,omitempty"`
+	// Orphaned says that it cannot import, because its creator's token, principal or role has ended.
+	Orphaned bool `json:"orphaned,omitempty"`
+	// Adoptable says that it is orphaned, and that the caller has the rights to revive it by writing it again.
+	Adoptable bool `json:"adoptable,omitempty"`
 }
 
 // MirrorPreview is the file that a mirror would import.

@@ -239,11 +239,16 @@ func (s *Mirrors) describe(ctx context.Context, m gallery.Mirror) resource.Mirro
 	if offered := m.Status.Offered; offered != nil {
 		out.OffersRevoked = state.BuildRevoked(v, gallery.VersionRef{ImageRef: m.Image, Version: *offered})
 	}
+	unlogged := audit.Detached(ctx)
+	creator, err := s.o.Access.MirrorCreator(&m)
+	out.Orphaned = err != nil || s.MayImport(authn.With(unlogged, creator), m.Image) != nil
 	image := v.Image(m.Image)
 	sub := v.Subscription(m.Image.Subscription)
 	if image == nil || sub == nil ||
 		!s.o.Access.Reach(ctx, sub.Tenant, "Microsoft.Compute/galleries/images/mirrors/write").Covers(image.Scope()) {
 		out.URL, out.Checksums = printable.URL(m.URL), printable.URL(m.Checksums)
+		return out
 	}
+	out.Adoptable = out.Orphaned && s.MayImport(unlogged, m.Image) == nil
 	return out
 }

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/api/sas"
 	"loggia/fsm/state"
@@ -60,6 +61,7 @@ type Authorizer interface {
 	Sees(ctx context.Context, sub gallery.SubscriptionID) bool
 	Disk(ctx context.Context, id gallery.DiskID) error
 	Reach(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach
+	MirrorCreator(*gallery.Mirror) (authn.Principal, error)
 }
 
 // Keyring knows which nodes can use the encryption keys. *keyring.Keyring implements it.

@@ -53,7 +53,7 @@ func printEnded(ui *output.Printer, r *recovery.SecretsReport) {
 	list.counted(r.Ends.JoinTokens, "join token", "create new ones")
 	list.counted(r.Ends.URLs, "download or SAS URL", "create new ones")
 	list.named("the secrets of feeds", r.Ends.Feeds, "get the new ones with loggia feed show")
-	list.named("mirrors that an operator token has created", r.Ends.Mirrors, "create them again")
+	list.named("mirrors that an operator token has created", r.Ends.Mirrors, "create them again, or apply their gallery file")
 	list.named("running deployments", r.Ends.Deployments, "start them again")
 	if r.RaisesVersionFrom != 0 {
 		list.item(fmt.Sprintf("nodes of earlier releases, because the cluster version rises from %d to %d: upgrade them before they join",

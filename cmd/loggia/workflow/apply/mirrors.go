@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,9 @@ func mirrorSettings(m v1.Mirror) *Mirror {
 
 func (s *session) readMirrors(ctx context.Context, f *File) error {
 	mirrors, err := s.Client.Mirrors(ctx)
+	s.mirrors = map[address]v1.Mirror{}
 	for _, m := range mirrors.Value {
+		s.mirrors[address{kind: kindMirror, scope: scope{gallery: m.Gallery, definition: m.Image}}.key()] = m
 		if g := f.Galleries[m.Gallery]; g != nil && g.Images[m.Image] != nil {
 			g.Images[m.Image].Mirror = mirrorSettings(m)
 		}
@@ -60,7 +63,7 @@ func (m *Mirror) normalize(address) error {
 }
 
 // adopt fills in the queries that an export has redacted. A stored query is never sent to another URL.
-func (m *Mirror) adopt(_ context.Context, _ *session, c *Change) error {
+func (m *Mirror) adopt(_ context.Context, s *session, c *Change) error {
 	old, exists := c.old.(*Mirror)
 	if !exists {
 		c.skip = isRedacted(m.URL) || isRedacted(m.Checksums)
@@ -69,6 +72,7 @@ func (m *Mirror) adopt(_ context.Context, _ *session, c *Change) error {
 		}
 		return nil
 	}
+	s.planRevival(c)
 	adopt := func(key string, want *string, stored string) error {
 		switch {
 		case printable.URL(*want) == printable.URL(stored) && (isRedacted(*want) || isRedacted(stored)):
@@ -79,6 +83,24 @@ func (m *Mirror) adopt(_ context.Context, _ *session, c *Change) error {
 		return nil
 	}
 	return cmp.Or(adopt("url", &m.URL, old.URL), adopt("checksums", &m.Checksums, old.Checksums))
+}
+
+// planRevival writes a mirror again if its creator's rights have ended. A mirror that the plan cannot revive gets a warning,
+// so that the rest of the file still applies.
+func (s *session) planRevival(c *Change) {
+	const orphaned = "it no longer works, because the token or the rights of its creator %s have ended; "
+	locked := slices.ContainsFunc(s.locks, func(l activeLock) bool {
+		return l.level == readOnly && gallery.InScope(l.scope, s.id(c.scope))
+	})
+	switch m := s.mirrors[c.key()]; {
+	case m.Adoptable && !locked:
+		c.rewrite = true
+		c.warnf(orphaned+"it will use your rights", m.CreatedBy)
+	case m.Orphaned:
+		c.warnf(orphaned+"to revive it, apply the file with the right to change it, and without a ReadOnly lock", m.CreatedBy)
+	case m.Error != "":
+		c.warnf("it is failing: %s", m.Error)
+	}
 }
 
 func (m *Mirror) check(_ context.Context, _ *session, c *Change) error {

@@ -42,6 +42,7 @@ type Change struct {
 	resource          // as declared; for a deletion, as stored
 	old      settings // nil if it does not exist
 	skip     bool
+	rewrite  bool // write it even if no field differs
 	problem  error
 	// rollbackTargets are the versions that a change of a channel may expose to retention.
 	rollbackTargets []string
@@ -204,7 +205,7 @@ func (s *session) compareAndCheck(ctx context.Context, c *Change) error {
 	}
 
 	c.Fields = compare(cmp.Or(c.old, blank(c.settings)), c.settings)
-	if c.old != nil && len(c.Fields) == 0 {
+	if c.old != nil && len(c.Fields) == 0 && !c.rewrite {
 		return nil
 	}
 	if reason := s.unreadable(c.kind, c.scope); reason != nil {

@@ -64,7 +64,7 @@ func (c *Change) through(stages ...stage) (steps []step) {
 			write.Action = Update
 			if from == nil {
 				write.Action = Create
-			} else if len(write.Fields) == 0 {
+			} else if len(write.Fields) == 0 && !c.rewrite {
 				continue
 			}
 		}

@@ -43,9 +43,10 @@ type session struct {
 	subscriptions []v1.Subscription // all that the caller can see
 	tenants       []v1.Tenant
 
-	galleryGroups map[string]string   // resource groups by lower-case gallery name
-	feeds         map[string]v1.Feed  // the feeds of the tenant, by name
-	roles         map[string]roleInfo // by lower-case name and by id
+	galleryGroups map[string]string     // resource groups by lower-case gallery name
+	feeds         map[string]v1.Feed    // the feeds of the tenant, by name
+	roles         map[string]roleInfo   // by lower-case name and by id
+	mirrors       map[address]v1.Mirror // by key
 	locks         []activeLock
 	principals    directory
 
