@@ -85,7 +85,9 @@ type Replica struct {
 	Paused    *Pause        `cbor:"19,keyasint,omitempty" since:"3"` // if set, no lease is granted; transferred data is kept
 
 	CopiedLocally int64 `cbor:"50,keyasint,omitempty" since:"10"` // the part of Progress.Sent that came from the same region
-	Spreading     bool  `cbor:"51,keyasint,omitempty" since:"17"` // it is a move that an operator requested without a drain
+	Spreading     bool  `cbor:"51,keyasint,omitempty" since:"17"` // it is a move without a drain
+	// Displaced means that it shares a store or zone because a separate store had no node. It moves when that one is back.
+	Displaced bool `cbor:"60,keyasint,omitempty" since:"19"`
 }
 
 // Whole reports whether the replica is complete and can be read.

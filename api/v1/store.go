@@ -101,6 +101,8 @@ type Spread struct {
 	Error   string `json:"error,omitempty"`   // the reason of one of those
 	// PartialStores names the stores that only some of the region's nodes serve. No move takes a version away from a node.
 	PartialStores []string `json:"partialStores,omitempty"`
+	// Sharing names the versions and snapshots that have several replicas in one store, which the planned moves separate.
+	Sharing []string `json:"sharing,omitempty"`
 }
 
 // StoreMoves sums up the replicas that move from one store to another.

@@ -6,6 +6,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // chooseSpread tries to move any replicas of a store's region to it.
@@ -145,9 +146,9 @@ func TestReplicaThatDoesNotFitGoesToAStoreWithSpace(t *testing.T) {
 	r.wantPlaced(k, store(7), gallery.ReplicaUnknown)
 }
 
-func TestReplicasShareAStoreIfTheOtherHasNoSpace(t *testing.T) {
+func TestReplicasOfVersion18ShareAStoreIfTheOtherHasNoSpace(t *testing.T) {
 	r := newHarness(t)
-	r.bootstrap("a", "b")
+	r.bootstrapAt(feature.StoreChoice, "a", "b")
 	r.addStore(7, "1")
 	report := func(free int64) {
 		r.do(&command.StoreSetState{ID: store(7), State: gallery.StoreOK, Capacity: gallery.Capacity{Total: 1 << 40, Free: free}})
@@ -205,4 +206,49 @@ func TestUploadMovesToAnotherStore(t *testing.T) {
 	}
 	r.refuse(gallery.ErrStaleClaim,
 		&command.UploadComplete{ID: first.ID, Epoch: first.Claim.Epoch, Disk: disk(1), Root: root(1), Table: root(1)})
+}
+
+// secondReplica creates version 1 with 2 replicas in region a, of which the first is in store 1.
+func (r *harness) secondReplica() gallery.ReplicaKey {
+	k := key(r.publish(1, 1), "a", 2)
+	v := version(1, k.Disk, "a", "a")
+	v.Publishing.TargetRegions[0].ReplicaCount = 2
+	r.do(&command.VersionPut{Version: v})
+	return k
+}
+
+func TestReplicaWaitsForASeparateStore(t *testing.T) {
+	for _, condition := range []gallery.StoreState{gallery.StoreOK, gallery.StoreFull, gallery.StoreUnavailable} {
+		r := newHarness(t)
+		r.bootstrap("a")
+		r.addStore(7, "1")
+		r.do(&command.StoreSetState{ID: store(7), State: condition, Capacity: gallery.Capacity{Total: 1 << 40, Free: 1}})
+		k := r.secondReplica()
+		r.do(&command.ReplicaFail{Replica: k, Final: true, Reason: gallery.ReasonStoreFull})
+		r.wantPlaced(k, store(7), gallery.ReplicaFailed)
+		r.addStore(8, "1")
+		r.wantPlaced(k, store(8), gallery.ReplicaUnknown)
+	}
+}
+
+func TestReplicaReturnsToAStoreThatHadNoNode(t *testing.T) {
+	for _, clusterVersion := range []uint32{feature.StoreChoice, feature.StoreOrder} {
+		r := newHarness(t)
+		r.bootstrapAt(clusterVersion, "a")
+		r.addStore(7, "1")
+		r.do(&command.StoresServed{Node: node(1), Stores: []gallery.StoreID{store(1)}})
+		k := r.secondReplica()
+		r.replicate(1, k, 1)
+		r.wantPlaced(k, store(1), gallery.ReplicaCompleted)
+		r.wantState(k.Move(), "")
+
+		both := &command.StoresServed{Node: node(1), Stores: []gallery.StoreID{store(1), store(7)}}
+		r.do(both)
+		if clusterVersion == feature.StoreOrder {
+			r.wantPlaced(k.Move(), store(7), gallery.ReplicaUnknown)
+			r.do(&command.RegionSpread{Region: "a", Cancel: true})
+			r.do(both)
+		}
+		r.wantState(k.Move(), "")
+	}
 }

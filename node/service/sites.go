@@ -74,7 +74,9 @@ func (s *Cluster) Spread(_ context.Context, name string) (v1.Spread, error) {
 		return out, err
 	}
 	l := readLayout(v, region)
-	for _, r := range l.spread() {
+	moves := l.spread()
+	out.Sharing = state.Custody(v).Names(l.separated(moves))
+	for _, r := range moves {
 		out.Planned = addMove(out.Planned, r.from.Name, r.at.Name, r.size)
 	}
 	out.NoSpace = l.crowded()

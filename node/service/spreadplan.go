@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/diskspace"
+	"loggia/internal/storeorder"
 )
 
 // layout is the placement of a region's replicas, on which a spread is planned. Unfinished moves count as done.
@@ -133,13 +134,19 @@ func (s *loadedStore) fits(group ...*placedReplica) bool {
 // room returns the free space that remains when the store has received its replicas, if its capacity is known.
 func (s *loadedStore) room() int64 { return s.Capacity.Usable() - s.incoming }
 
-// dropFarSmaller removes the stores with less than half the room of another.
-func dropFarSmaller(stores []*loadedStore) []*loadedStore {
-	var most int64
-	for _, s := range stores {
-		most = max(most, s.room())
-	}
-	return slices.DeleteFunc(stores, func(s *loadedStore) bool { return s.Capacity.Total > 0 && s.room() < most/2 })
+// best chooses among stores that allow a replica and have space for it. Of equal ones, it takes the least loaded.
+func (l *layout) best(r *placedReplica, stores []*loadedStore) *loadedStore {
+	stores = storeorder.Best(stores, func(s *loadedStore) storeorder.Facts {
+		return storeorder.Facts{
+			Sharing:   l.crowding(r, s),
+			Fit:       storeorder.EnoughSpace,
+			Related:   s.families[r.family] > 0,
+			Nodes:     len(s.Nodes),
+			Free:      s.room(),
+			FreeKnown: s.Capacity.Total > 0,
+		}
+	})
+	return slices.MinFunc(stores, func(a, b *loadedStore) int { return cmp.Compare(a.load, b.load) })
 }
 
 // spread changes the layout, and returns the replicas that must move. It separates the replicas of each disk, and then
@@ -197,13 +204,13 @@ func (l *layout) partialStores() (names []string) {
 }
 
 // crowding rates a store for a replica by the disk's other replicas: first by those in the store, then in its zone.
-func (l *layout) crowding(r *placedReplica, s *loadedStore) (n int) {
+func (l *layout) crowding(r *placedReplica, s *loadedStore) (n storeorder.Sharing) {
 	for _, other := range l.byDisk[r.key.Disk] {
 		if other != r && other.at == s {
-			n += gallery.MaxSlot
+			n.InStore++
 		}
 		if other != r && other.at.Zone == s.Zone {
-			n++
+			n.InZone++
 		}
 	}
 	return n
@@ -212,32 +219,38 @@ func (l *layout) crowding(r *placedReplica, s *loadedStore) (n int) {
 // betterStores returns the stores in which a replica would be less crowded.
 func (l *layout) betterStores(r *placedReplica) []*loadedStore {
 	now := l.crowding(r, r.at)
-	return slices.DeleteFunc(slices.Clone(l.stores), func(s *loadedStore) bool { return l.crowding(r, s) >= now || !l.allows(r, s) })
+	return slices.DeleteFunc(slices.Clone(l.stores), func(s *loadedStore) bool {
+		return l.crowding(r, s).Compare(now) >= 0 || !l.allows(r, s)
+	})
 }
 
 // separate moves replicas away from others of their disk, the highest slots first.
 func (l *layout) separate() (changed bool) {
 	for _, r := range slices.Backward(l.replicas) {
-		candidates := slices.DeleteFunc(l.betterStores(r), func(s *loadedStore) bool { return !s.fits(r) || overfills(r, s) })
+		candidates := slices.DeleteFunc(l.betterStores(r), func(s *loadedStore) bool { return !s.fits(r) })
 		if len(candidates) == 0 {
 			continue
 		}
-		order := func(a, b *loadedStore) int { return l.crowding(r, a) - l.crowding(r, b) }
-		best := slices.MinFunc(candidates, order)
-		candidates = dropFarSmaller(slices.DeleteFunc(candidates, func(s *loadedStore) bool { return order(s, best) > 0 }))
-		r.place(slices.MinFunc(candidates, func(a, b *loadedStore) int {
-			return cmp.Or(b.families[r.family]-a.families[r.family], cmp.Compare(a.load, b.load))
-		}))
+		r.place(l.best(r, candidates))
 		changed = true
 	}
 	return changed
 }
 
-// overfills reports whether a replica would leave a store more than half full, and with less than half the room of the
-// store that it is in. A store of unknown capacity counts as large.
-func overfills(r *placedReplica, to *loadedStore) bool {
-	left := to.room() - to.spaceFor(r)
-	return to.Capacity.Total > 0 && left < to.Capacity.Total/2 && (r.at.Capacity.Total == 0 || left < r.at.room()/2)
+// separated returns the disks that have several replicas of one storage class in a store, of which the planned moves
+// put one into a store without any.
+func (l *layout) separated(moves []*placedReplica) (disks []gallery.DiskID) {
+	for _, r := range moves {
+		siblingsIn := func(s *loadedStore) bool {
+			return slices.ContainsFunc(l.byDisk[r.key.Disk], func(other *placedReplica) bool {
+				return other != r && other.from == s && gallery.ClassOfSlot(other.key.Slot) == gallery.ClassOfSlot(r.key.Slot)
+			})
+		}
+		if siblingsIn(r.from) && !siblingsIn(r.at) {
+			disks = append(disks, r.key.Disk)
+		}
+	}
+	return disks
 }
 
 // crowded counts the replicas that have a better store. After spread, only a lack of space keeps them from it.
@@ -255,14 +268,14 @@ func (l *layout) balance() (changed bool) {
 	for _, group := range l.groups() {
 		candidates := slices.DeleteFunc(slices.Clone(l.stores), func(s *loadedStore) bool {
 			objects := func(r *placedReplica) bool {
-				return r.balanced >= len(l.stores) || !l.allows(r, s) || l.crowding(r, s) > l.crowding(r, r.at)
+				return r.balanced >= len(l.stores) || !l.allows(r, s) || l.crowding(r, s).Compare(l.crowding(r, r.at)) > 0
 			}
 			return s == group[0].at || !worthMoving(group, s) || !s.fits(group...) || slices.ContainsFunc(group, objects)
 		})
 		if len(candidates) == 0 {
 			continue
 		}
-		best := slices.MinFunc(dropFarSmaller(candidates), func(a, b *loadedStore) int { return cmp.Compare(a.load, b.load) })
+		best := l.best(group[0], candidates)
 		for _, r := range group {
 			r.place(best)
 			r.balanced++

@@ -39,7 +39,7 @@ func TestSpreadPlan(t *testing.T) {
 		{"images even out", "xx", "a1 a2 b1 b2", nil, "1100", 0},
 		{"a small store", "xx", "a1 a1", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 99, Free: 99} }, "00", 2},
 		{"shared data fits", "xx", "a1 a1 a2 a2", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 230, Free: 230} }, "0101", 0},
-		{"a store stays half empty", "xx", "a1 a1 b1 b1", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 300, Free: 300} }, "0001", 2},
+		{"a store takes what fits", "xx", "a1 a1 b1 b1", func(s *gallery.Store) { s.Capacity = gallery.Capacity{Total: 900, Free: 210} }, "0101", 0},
 		{"a draining store", "xx", "a1 a1", func(s *gallery.Store) { s.Draining = true }, "00", 0},
 		{"another class", "xx", "a1 a1", func(s *gallery.Store) { s.Class = gallery.ClassPremium }, "00", 0},
 	} {
@@ -75,7 +75,7 @@ func TestSpreadGoesByFreeSpaceAndKeepsReaders(t *testing.T) {
 		{"one file system", "a b c d", "1100", []gallery.Store{space(9000, 4000), space(9000, 4000)}},
 		{"the large store relieves a full one", "a b c d", "2222", []gallery.Store{space(450, 50), space(300, 300), space(9000, 9000)}},
 		{"a second replica goes to the large store", "a a", "02", []gallery.Store{space(9000, 8000), space(300, 300), space(9000, 9000)}},
-		{"second replicas do not fill a small store", "a a b b", "0001", []gallery.Store{space(9000, 8000), space(300, 300)}},
+		{"separation comes before space", "a a b b", "0101", []gallery.Store{space(9000, 8000), space(300, 300)}},
 		{"they may fill one like their own", "a a b b", "0101", []gallery.Store{space(600, 200), space(600, 300)}},
 		{"only replicas stay with their nodes", "a b c d", "0000", []gallery.Store{nodes("m", "n"), nodes("n")}},
 		{"they may gain nodes", "a b c d", "1100", []gallery.Store{nodes("n"), nodes("m", "n")}},
@@ -138,5 +138,19 @@ func TestSpreadUsesAllStoresAndKeepsZonesDistinct(t *testing.T) {
 				t.Fatalf("%d replicas of %s use %d of %d stores", len(replicas), disk, len(used), len(l.stores))
 			}
 		}
+	}
+}
+
+func TestSpreadNamesTheDisksThatItSeparates(t *testing.T) {
+	l := layoutOf("xx")
+	l.stores[1].Capacity = gallery.Capacity{Total: 9000, Free: 500}
+	for slot := 1; slot <= 2; slot++ {
+		l.addComplete("shared", slot, 0, 100)
+		l.addComplete("large", slot, 0, 1000)
+		l.addComplete("apart", slot, slot-1, 100)
+	}
+	l.addComplete("apart", 3, 0, 100)
+	if got := l.separated(l.spread()); len(got) != 1 || got[0] != "shared" {
+		t.Errorf("got %q", got)
 	}
 }

@@ -27,15 +27,13 @@ type reservation struct {
 	mu       sync.Mutex
 	upload   gallery.Upload
 	received int64
-	base     int64 // compressed size of the largest base in its store, which counts only if the upload moves
 }
 
-func (r *reservation) reset(upload *gallery.Upload, durable, base int64) {
+func (r *reservation) reset(upload *gallery.Upload, durable int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.upload = *upload
 	r.received = durable
-	r.base = base
 }
 
 // reserve accounts for n more bytes of a session. It fails with ErrQuota if they do not fit.

@@ -168,10 +168,8 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		Encoder:      u.o.Encoder,
 		TempDir:      u.o.TempDir,
 	}
-	var largestBase int64
 	for _, d := range u.roots(v, bases, &up) {
 		c.Bases = append(c.Bases, d.Root)
-		largestBase = max(largestBase, d.CompressedSize())
 	}
 
 	in, err := intake.Open(ctx, c)
@@ -184,7 +182,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	s.epoch = grant{up.Claim.Epoch, got.RepositoryEpoch}
 	s.in = in
 	s.lease = view
-	s.reservation.reset(&up, in.Durable(), largestBase)
+	s.reservation.reset(&up, in.Durable())
 	return nil
 }
 
@@ -233,9 +231,8 @@ func (u *Uploads) use(ctx context.Context, id string, fn func(*session) error) e
 			defer u.drop(gallery.UploadID(id), s)
 		}
 	}
-	if errors.Is(err, blobstore.ErrFull) && u.planMove(ctx, s) {
-		const message = "its store is full; open it again to continue in another store"
-		return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: id, Message: message}
+	if errors.Is(err, blobstore.ErrFull) {
+		return u.leaveFullStore(ctx, s, err)
 	}
 	return storeError(err)
 }

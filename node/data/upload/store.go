@@ -9,7 +9,9 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/diskspace"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
+	"loggia/internal/storeorder"
 	"loggia/node/raftclient"
 )
 
@@ -20,19 +22,11 @@ const lowSpace = 32 << 20
 // chooseStore picks the store for an upload of size guest bytes. It prefers a store that holds a base, however little
 // space that has left, because the upload may add almost nothing to it.
 func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) (gallery.StoreID, error) {
-	for _, d := range bases {
-		if r := u.replicaOf(v, d.ID, ""); r != nil {
-			if s := v.Store(r.Store); s == nil || s.State == gallery.StoreOK && !s.Draining {
-				return r.Store, nil
-			}
-		}
-	}
-
 	stores := u.candidates(v)
 	if len(stores) == 0 {
 		return "", u.noStoreError(v)
 	}
-	best := slices.MinFunc(stores, func(a, b *gallery.Store) int { return u.compareStores(a, b, size) })
+	best := u.bestStore(stores, u.storeOfBase(v, bases), size)
 	if best.State != gallery.StoreOK {
 		return "", &gallery.Error{
 			Kind:     gallery.ErrUnavailable,
@@ -42,6 +36,18 @@ func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) 
 		}
 	}
 	return best.ID, nil
+}
+
+// storeOfBase returns the store of the first base that is in a healthy one, or "".
+func (u *Uploads) storeOfBase(v *state.View, bases []*gallery.Disk) gallery.StoreID {
+	for _, d := range bases {
+		if r := u.replicaOf(v, d.ID, ""); r != nil {
+			if s := v.Store(r.Store); s != nil && s.State == gallery.StoreOK && !s.Draining {
+				return r.Store
+			}
+		}
+	}
+	return ""
 }
 
 // candidates returns this node's stores that take uploads, whatever their state.
@@ -59,51 +65,69 @@ func (u *Uploads) space(s *gallery.Store) gallery.Capacity {
 	return cmp.Or(u.o.Repos.Capacity(s.ID), s.Capacity)
 }
 
-func (u *Uploads) nearlyFull(s *gallery.Store, size int64) bool {
-	return !u.space(s).Fits(min(max(size, 1), lowSpace))
-}
-
-// compareStores puts healthy stores first, then those that are not nearly full, then those that more nodes serve, and
-// then those with more free space.
-func (u *Uploads) compareStores(a, b *gallery.Store, size int64) int {
-	grade := func(s *gallery.Store) int {
-		switch {
-		case s.State != gallery.StoreOK:
-			return 2
-		case u.nearlyFull(s, size):
-			return 1
+// bestStore chooses among some stores. Of equal ones, it takes that with the most free space.
+func (u *Uploads) bestStore(stores []*gallery.Store, related gallery.StoreID, size int64) *gallery.Store {
+	stores = storeorder.Best(stores, func(s *gallery.Store) storeorder.Facts {
+		space := u.space(s)
+		facts := storeorder.Facts{
+			Fit:       storeorder.EnoughSpace,
+			Related:   s.ID == related,
+			Nodes:     len(s.Nodes),
+			Free:      space.Usable(),
+			FreeKnown: space.Total > 0,
 		}
-		return -len(s.Nodes)
-	}
-	return cmp.Or(grade(a)-grade(b), cmp.Compare(u.space(b).Usable(), u.space(a).Usable()))
-}
-
-// planMove chooses another store for an upload whose store has refused a write, and reports whether there is one. The
-// next Take moves the upload there. That store must have space for what the upload has received, and for the data of
-// its base, which the client then has to send too.
-func (u *Uploads) planMove(ctx context.Context, s *session) bool {
-	if raftclient.ClusterVersion(u.o.State) < feature.StoreChoice {
-		return false
-	}
-	s.reservation.mu.Lock()
-	upload, stored := s.reservation.upload, s.reservation.received+s.reservation.base
-	s.reservation.mu.Unlock()
-	needed := diskspace.WithOverhead(max(min(stored, upload.Size), 1))
-	stores := slices.DeleteFunc(u.candidates(u.o.State.View()), func(other *gallery.Store) bool {
-		if other.ID == upload.Store || other.State != gallery.StoreOK {
-			return true
+		if s.State != gallery.StoreOK {
+			facts.Fit = storeorder.Unhealthy
+		} else if !facts.Related && !space.Fits(min(max(size, 1), lowSpace)) {
+			facts.Fit = storeorder.TooLittleSpace
 		}
-		u.o.Repos.PollCapacity(ctx, other.ID) // it may be on the file system that the upload has just filled
-		return !u.space(other).Fits(needed)
+		return facts
 	})
-	if len(stores) == 0 {
-		return false
+	return slices.MaxFunc(stores, func(a, b *gallery.Store) int { return cmp.Compare(u.space(a).Usable(), u.space(b).Usable()) })
+}
+
+// leaveFullStore returns the error for an upload whose store has refused a write. It tells the client to open the
+// upload again if that can move, and otherwise why it cannot.
+func (u *Uploads) leaveFullStore(ctx context.Context, s *session, refusal error) error {
+	s.reservation.mu.Lock()
+	upload := s.reservation.upload
+	s.reservation.mu.Unlock()
+	others := slices.DeleteFunc(u.candidates(u.o.State.View()), func(other *gallery.Store) bool {
+		return other.ID == upload.Store || other.State != gallery.StoreOK
+	})
+	if len(others) == 0 || raftclient.ClusterVersion(u.o.State) < feature.StoreChoice {
+		return storeError(refusal)
 	}
-	best := slices.MinFunc(stores, func(a, b *gallery.Store) int { return u.compareStores(a, b, upload.Size) })
+	if u.planMove(ctx, upload, others) {
+		const message = "its store is full; open it again to continue in another store"
+		return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: string(upload.ID), Message: message}
+	}
+	return &gallery.Error{Kind: gallery.ErrLimit, Op: "upload", Err: failure.Brief(refusal),
+		Message: "no other store is known to have space for the whole disk, so add space, or start a fresh upload to try one anyway"}
+}
+
+// planMove chooses one of some stores for an upload, and reports whether there is one. The next Take moves the upload
+// there. Only the disk's size bounds what it will write, so the store must be known to have that much space, beside
+// its other uploads. An oversized upload would otherwise fill one store after another.
+func (u *Uploads) planMove(ctx context.Context, upload gallery.Upload, stores []*gallery.Store) bool {
+	for _, s := range stores {
+		u.o.Repos.PollCapacity(ctx, s.ID) // it may be on the file system that the upload has just filled
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.moves[upload.ID] = best.ID
-	return true
+	expected := map[gallery.StoreID]int64{}
+	for _, other := range u.o.State.View().Uploads() {
+		if other.State == gallery.UploadOpen && other.ID != upload.ID {
+			expected[cmp.Or(u.moves[other.ID], other.Store)] += other.Size
+		}
+	}
+	stores = slices.DeleteFunc(stores, func(s *gallery.Store) bool {
+		return u.space(s).Usable() < diskspace.WithOverhead(max(upload.Size, 1)+expected[s.ID]) // 0 if it is unknown
+	})
+	if len(stores) > 0 {
+		u.moves[upload.ID] = u.bestStore(stores, "", upload.Size).ID
+	}
+	return len(stores) > 0
 }
 
 // takeMove returns the store in which an upload continues, and forgets its planned move.

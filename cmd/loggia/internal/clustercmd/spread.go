@@ -82,8 +82,7 @@ replica has been read back. The moves run on the servers and survive restarts.`,
 }
 
 func describeCrowded(s v1.Spread) string {
-	return "the other stores have no space for " + printable.Count(s.NoSpace, "crowded replica") +
-		": copies stay together if a move would leave a far smaller store more than half full"
+	return "the other stores have no space for " + printable.Count(s.NoSpace, "crowded replica")
 }
 
 func addMoves(t *output.Table, moves []v1.StoreMoves, state string) {

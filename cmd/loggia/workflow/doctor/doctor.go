@@ -120,6 +120,7 @@ var clusterChecks = []func(*doctor, context.Context, *client.Client, v1.Status){
 	(*doctor).checkConsensus,
 	(*doctor).checkClusterTime,
 	(*doctor).checkStores,
+	(*doctor).checkSharing,
 	(*doctor).checkBackups,
 	(*doctor).checkIssuers,
 }
