@@ -35,7 +35,7 @@ type Disk struct {
 	// Revocation is copied from the most recently deleted version that used this disk, if it was revoked.
 	Revocation *Revocation `cbor:"51,keyasint,omitempty" since:"12"`
 	// ReadBackAfter, if not zero, requests a read-back that begins after this log index, because a region that had a
-	// replica is being removed.
+	// replica is being removed, or garbage collection is about to delete a removed replica.
 	ReadBackAfter uint64 `cbor:"52,keyasint,omitempty" since:"15"`
 	// Used is the share of Stored that the disk's own chunks take. The rest belongs to other disks, whose frames it
 	// reuses in part. It is 0 for a disk from before cluster version 18.

@@ -112,6 +112,9 @@ type RepositorySweep struct {
 	Claim      uint64                `cbor:"2,keyasint"`
 	Epoch      uint64                `cbor:"3,keyasint"` // the epoch that RepositoryCondemn set
 	Grace      time.Duration         `cbor:"4,keyasint,omitempty"`
+	// ReadBack requests, in place of the permission, a read-back of the disks whose removed replicas the list may have.
+	// The permission is then refused until those have ended.
+	ReadBack bool `cbor:"60,keyasint,omitempty" since:"19"`
 }
 
 // RepositoryAsk requests garbage collection of every repository in a region, or in one of its stores. Its result is

@@ -49,6 +49,24 @@ func (q CustodyQueries) KeptInStore(id gallery.StoreID) []*gallery.Tombstone {
 	return slices.DeleteFunc(q.Kept(), func(t *gallery.Tombstone) bool { return t.Repository.Store != id })
 }
 
+// Released returns the tombstones of the copies that a repository's current or next collection deletes in favor of a
+// replica elsewhere. It omits disks with a damaged replica, whose chunks a collection keeps anyway, and those whose new
+// replica waits for the space in this store. Apply depends on the result.
+func (q CustodyQueries) Released(k gallery.RepositoryKey) []*gallery.Tombstone {
+	condemned := q.view.Repository(k).Condemned
+	exempt := func(r *gallery.Replica) bool {
+		return r.Damaged() || r.Store == k.Store && r.Reason == gallery.ReasonStoreFull && q.Witness(r.Key.Disk) == nil
+	}
+	return slices.DeleteFunc(q.view.Tombstones(k), func(t *gallery.Tombstone) bool {
+		afterMark := condemned != nil && t.Index > condemned.Epoch
+		if t.Kept || t.Root.IsZero() || afterMark {
+			return true
+		}
+		replicas := q.view.ReplicasOfDisk(t.Disk)
+		return !slices.ContainsFunc(replicas, (*gallery.Replica).Whole) || slices.ContainsFunc(replicas, exempt) || q.Holds(k, t.Disk)
+	})
+}
+
 // ReadBacks returns the disks that wait for a read-back, each with the log index after which it must begin.
 func (q CustodyQueries) ReadBacks() map[gallery.DiskID]uint64 {
 	requested := map[gallery.DiskID]uint64{}

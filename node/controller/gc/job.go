@@ -391,7 +391,7 @@ func (j *job) reached(ctx context.Context) (uint64, error) {
 
 // sweep deletes the keys of the pending list, once the state machine permits it.
 func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
-	_, err := j.o.Reports.Report(ctx, &command.RepositorySweep{Repository: j.key, Claim: j.epoch, Epoch: c.Epoch, Grace: j.o.Grace})
+	err := j.requestSweep(ctx, c)
 	if errors.Is(err, gallery.ErrUnavailable) {
 		j.log.Debug("marked objects cannot be deleted yet", "error", err)
 		return schedule.ErrLater

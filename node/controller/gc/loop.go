@@ -44,6 +44,8 @@ type Options struct {
 // Loop runs this node's share of the region's garbage collection.
 type Loop struct {
 	*schedule.Loop
+	sweeps map[gallery.RepositoryKey]sweepAttempt
+
 	o    Options
 	pace schedule.Pace
 	idle map[gallery.RepositoryKey]*collect.Idle // from the last runs that found nothing to do; jobs run one at a time
@@ -53,6 +55,7 @@ type Loop struct {
 
 func New(o Options) *Loop {
 	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
+	l.sweeps = map[gallery.RepositoryKey]sweepAttempt{}
 	l.idle = map[gallery.RepositoryKey]*collect.Idle{}
 	l.fullAt = map[gallery.StoreID]time.Time{}
 	l.Loop = schedule.New(schedule.Options{

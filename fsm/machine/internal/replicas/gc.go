@@ -26,6 +26,9 @@ func repositoryClaim(e *apply.Entry, c *command.RepositoryClaim) (*gallery.Repos
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}
 	row.Checking = c.Checking
 	RecordLease(e.Tx, c.Repository, !c.Checking)
+	if !c.Checking && row.Condemned == nil {
+		keepUnverifiableCopies(e.Tx, c.Repository)
+	}
 	state.Put(e.Tx, &row)
 	return withoutSegments(&row), nil
 }
@@ -159,6 +162,13 @@ func repositorySweep(e *apply.Entry, c *command.RepositorySweep) (*apply.None, e
 	}
 	if epoch := olderClaim(e.Tx, c.Repository, c.Epoch); epoch != 0 {
 		return nil, apply.Fail(gallery.ErrUnavailable, name, "claim %d predates the mark phase and is still open", epoch)
+	}
+	if c.ReadBack {
+		requestSweepReadBacks(e.Tx, old)
+		return nil, nil
+	}
+	if err := checkSweepReadBacks(e.View, c.Repository); err != nil {
+		return nil, err
 	}
 	row := *old
 	condemned := *old.Condemned

@@ -1,0 +1,53 @@
+package replicas
+
+import (
+	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
+
+// keepUnverifiableCopies runs before a collection. It keeps the released copies again whose remaining replicas cannot be
+// read now, since they would hold up the deletion of all other garbage.
+func keepUnverifiableCopies(tx *state.Tx, k gallery.RepositoryKey) {
+	if !apply.Knows(tx.View, feature.SweepReadBacks) {
+		return
+	}
+	for _, t := range state.Custody(tx.View).Released(k) {
+		if state.Custody(tx.View).Witness(t.Disk) == nil {
+			state.Delete(tx, t)
+			row := *t
+			row.Kept = true
+			row.Index = tx.Index()
+			state.Put(tx, &row)
+		}
+	}
+}
+
+// requestSweepReadBacks asks for a read-back of each disk whose released copy a repository's sweep would delete.
+func requestSweepReadBacks(tx *state.Tx, repository *gallery.Repository) {
+	for _, t := range state.Custody(tx.View).Released(repository.Key) {
+		disk := *tx.Disk(t.Disk)
+		disk.ReadBackAfter = tx.Index()
+		state.Put(tx, &disk)
+	}
+	if repository.Last != nil {
+		row, last := *repository, *repository.Last
+		last.Message = "it deletes removed replicas once a remaining replica of each has been read back"
+		row.Last = &last
+		state.Put(tx, &row)
+	}
+}
+
+// checkSweepReadBacks returns ErrUnavailable until the read-backs of requestSweepReadBacks have ended.
+func checkSweepReadBacks(view *state.View, k gallery.RepositoryKey) error {
+	if !apply.Knows(view, feature.SweepReadBacks) {
+		return nil
+	}
+	for _, t := range state.Custody(view).Released(k) {
+		if view.Disk(t.Disk).ReadBackAfter != 0 || state.Custody(view).Witness(t.Disk) == nil {
+			return apply.Fail(gallery.ErrUnavailable, repositoryName(k), "no remaining replica of disk %s has been read back yet", t.Disk)
+		}
+	}
+	return nil
+}
