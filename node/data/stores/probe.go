@@ -117,6 +117,7 @@ func (m *Manager) watchWrites(ctx context.Context, name string, s *store) {
 	for ctx.Err() == nil {
 		select {
 		case <-s.writes.testDue:
+			s.changed.Poke() // real writes may have decided already, and the test takes a while
 			m.awaitWrites(ctx, name, s)
 			_ = backoff.Sleep(ctx, minTestPause)
 		case <-ctx.Done():

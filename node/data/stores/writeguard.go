@@ -2,8 +2,10 @@ package stores
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/failure"
 	"loggia/node/controller/schedule"
+	"loggia/node/data/catalog"
 	"loggia/transfer/repository"
 )
 
@@ -22,6 +25,8 @@ const (
 	// have been throttled for throttleTimeout.
 	writeTimeout    = 30 * time.Second
 	throttleTimeout = 2 * time.Minute
+	// refusalHold is how long a store that keeps refusing real data counts as failed, if no test write shows the fault.
+	refusalHold = 2 * time.Minute
 
 	// The bounds of a test write's size. After the store has rejected an object, the test uses that object's size,
 	// because a quota may have room for small objects only.
@@ -58,10 +63,12 @@ type writeGuard struct {
 	key     string           // of the test object
 	testDue schedule.Trigger // after a write that failed or is slow
 
-	mu       sync.Mutex
-	failure  *writeFailure
-	testSize int
-	pending  map[context.Context]context.CancelCauseFunc // the writes in progress
+	mu        sync.Mutex
+	failure   *writeFailure
+	testSize  int
+	refused   refusals
+	heldUntil time.Time                                   // see refusalHold
+	pending   map[context.Context]context.CancelCauseFunc // the writes in progress
 	// takeOver, if set, writes a cluster generation that the store lacks. Nothing else changes the store before it has
 	// succeeded (C8).
 	takeOver func(context.Context, blobstore.Store) error
@@ -84,11 +91,11 @@ func (g *writeGuard) on(s blobstore.Store) *writeGuard {
 func (g *writeGuard) Unwrap() blobstore.Store { return g.Store }
 
 func (g *writeGuard) Put(ctx context.Context, key string, data []byte) error {
-	return g.write(ctx, len(data), func(ctx context.Context) error { return g.Store.Put(ctx, key, data) })
+	return g.write(ctx, key, len(data), func(ctx context.Context) error { return g.Store.Put(ctx, key, data) })
 }
 
 func (g *writeGuard) Copy(ctx context.Context, from, to string) error {
-	return g.write(ctx, 0, func(ctx context.Context) error { return blobstore.Copy(ctx, g.Store, from, to) })
+	return g.write(ctx, to, 0, func(ctx context.Context) error { return blobstore.Copy(ctx, g.Store, from, to) })
 }
 
 // Delete is attempted even while writes fail, because freeing space may make them work again. It is refused only if the
@@ -107,7 +114,7 @@ func (g *writeGuard) Delete(ctx context.Context, key string) error {
 // write runs call, and triggers a test write if call fails or is slow. It fails at once if writes are known to hang, or
 // if they fail and the store lacks the current cluster generation. If the store merely rejects writes, call still runs,
 // because a quota may have room for the small objects of a GC run.
-func (g *writeGuard) write(parent context.Context, size int, call func(context.Context) error) error {
+func (g *writeGuard) write(parent context.Context, key string, size int, call func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	g.mu.Lock()
@@ -118,6 +125,7 @@ func (g *writeGuard) write(parent context.Context, size int, call func(context.C
 	g.pending[ctx] = cancel
 	g.mu.Unlock()
 
+	began := time.Now()
 	slow := time.AfterFunc(slowWrite, g.testDue.Poke)
 	err := call(ctx)
 	slow.Stop()
@@ -125,8 +133,19 @@ func (g *writeGuard) write(parent context.Context, size int, call func(context.C
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.pending, ctx)
+	// A catalog that cannot be written is a problem of its own, and a failed copy may be the fault of its source.
+	imageData := size > 0 && !strings.HasPrefix(key, catalog.Prefix)
+	if err == nil && imageData {
+		g.refused.succeeded(size)
+	}
 	if err == nil || parent.Err() != nil {
 		return err
+	}
+	if g.failure == nil && imageData && g.refused.add(began, size, err) {
+		g.failure = &writeFailure{err}
+		g.testSize = max(g.testSize, min(size, maxTestSize))
+		g.heldUntil = time.Now().Add(refusalHold)
+		g.refused = refusals{}
 	}
 	if errors.Is(err, blobstore.ErrFull) || errors.Is(err, blobstore.ErrForbidden) {
 		g.testSize = max(g.testSize, min(size, maxTestSize))
@@ -160,14 +179,13 @@ func (g *writeGuard) failed() *writeFailure {
 func (g *writeGuard) test(ctx context.Context) (err error) {
 	for began := time.Now(); ; {
 		if unreadable := within(ctx, writeTimeout, g.tryRead); unreadable != nil {
+			g.mu.Lock()
+			g.refused = refusals{}
+			g.mu.Unlock()
 			return unreadable
 		}
 
-		limit := writeTimeout
-		if errors.Is(err, blobstore.ErrThrottled) {
-			limit = throttleTimeout
-		}
-		if err != nil && (blobstore.Permanent(err) || time.Since(began) >= limit) {
+		if err != nil && (blobstore.Permanent(err) || time.Since(began) >= failureLimit(err)) {
 			g.fail(err)
 			return err
 		}
@@ -192,14 +210,23 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 			return err
 		}
 		if err == nil {
-			g.mu.Lock()
-			g.failure = nil
-			g.testSize = 0
-			g.takeOver = nil
-			g.mu.Unlock()
-			return nil
+			return g.pass()
 		}
 	}
+}
+
+// pass records a successful test write. It returns the guard's failure if that still holds.
+func (g *writeGuard) pass() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if time.Now().Before(g.heldUntil) {
+		return g.failure
+	}
+	g.refused.testPassed = true
+	g.failure = nil
+	g.testSize = 0
+	g.takeOver = nil
+	return nil
 }
 
 func (g *writeGuard) tryRead(ctx context.Context) error {
@@ -208,7 +235,9 @@ func (g *writeGuard) tryRead(ctx context.Context) error {
 }
 
 func (g *writeGuard) tryWrite(ctx context.Context, size int) error {
-	if err := g.Store.Put(ctx, g.key, make([]byte, size)); err != nil {
+	data := make([]byte, size)
+	_, _ = rand.Read(data) // a store that compresses would need no space for zeros
+	if err := g.Store.Put(ctx, g.key, data); err != nil {
 		return err
 	}
 	// A service that allows one write per second to an object may throttle the delete. The next test reuses the key.
@@ -221,6 +250,8 @@ func (g *writeGuard) tryWrite(ctx context.Context, size int) error {
 func (g *writeGuard) fail(cause error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.refused = refusals{}
+	g.heldUntil = time.Time{}                                                             // the test shows the fault, so it will also show its end
 	if g.failure == nil || blobstore.KindOf(g.failure.cause) != blobstore.KindOf(cause) { // messages differ by request id
 		g.failure = &writeFailure{cause}
 	}
