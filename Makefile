@@ -63,13 +63,13 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test test-repeat cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: simulate-calm simulate-liveness test-wan simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: generate test-emulated docs manual lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-integration test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
+.PHONY: qualify test-integration test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
 
 ##@ Build and try
 
-MAIN_TARGETS := build demo dist docs manual clean check lint apidiff test test-integration test-race test-full cover bench
+MAIN_TARGETS := build demo dist docs manual clean check lint apidiff test test-integration test-race test-full cover qualify bench
 
 help: ## the main targets
 	@$(MAKE) --no-print-directory help-all | grep $(MAIN_TARGETS:%=-e '^  make % ')
@@ -148,6 +148,9 @@ apidiff: $(APIDIFF) ## check the public Go packages for incompatible changes sin
 vulncheck: $(GOVULNCHECK) ## known vulnerabilities in the code that the binary calls, on each OS (needs the internet)
 	for os in linux darwin windows; do GOOS=$$os $(GOVULNCHECK) $(ARGS) ./cmd/loggia || exit; done
 
+qualify: ## run the sections of .ci/run and .ci/nightly that this code has not passed (root; MINUTES=120 SECTIONS='fuzz soak')
+	@.ci/qualify '$(MINUTES)' $(SECTIONS)
+
 ##@ Tests
 
 test: ## unit tests, and a publish, region loss and pull with the binary: need only Go and Git, no root
@@ -164,7 +167,7 @@ test-integration: ## clusters of processes and in virtual time, data of earlier 
 		wait $$! && exit $$status; \
 	} 2>&1 | $(BIN)/testreport -times $(BIN)/test-integration-times.txt
 
-test-repeat: ## the quick tests many times with new seeds, to find flaky ones (ROUNDS=20 PROCESS_ROUNDS=5 QUICK_TESTS=./...)
+test-repeat: ## the quick tests many times with new seeds, to find flaky ones (MINUTES=40 ROUNDS=20 PROCESS_ROUNDS=5 QUICK_TESTS=./...)
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@set -o pipefail; env -u LOGGIA_IMAGES GO=$(GO) scripts/test-repeat.sh $(QUICK_JOBS) '$(QUICK_TESTS)' \
 		-test.timeout 20m -test.parallel $(QUICK_JOBS) 2>&1 | $(BIN)/testreport
@@ -274,23 +277,24 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, about FUZZTOTAL in a
 
 ##@ Fault injection
 
-SIMULATE := $(GO) test -tags full -vet=off -count=1 -timeout 0 ./testing/simulation
+SIMULATE := GO=$(GO) scripts/simulate.sh
 
-simulate: simulate-model simulate-stores simulate-liveness simulate-calm ## simulate clusters in virtual time, with new seeds (N of each kind; default: 200, 300, 200 and 100)
+simulate: simulate-model simulate-stores simulate-liveness simulate-calm ## simulate clusters in virtual time with new seeds, for an hour (MINUTES or N seeds of each kind)
 
 simulate-model:
-	@LOGGIA_SEEDS=$(or $(N),200) $(SIMULATE) -run '^TestModel$$'
+	@$(SIMULATE) $(or $(MINUTES),12) '^TestModel$$'
 
 simulate-stores:
-	@LOGGIA_SEEDS=$(or $(N),300) $(SIMULATE) -run '^TestSilentFaults$$'
-	@LOGGIA_SEEDS=$(or $(N),10) $(SIMULATE) -run '^Test(NoFalseAlarms|RestoreOfAnyAge|RevertOfAnyNodes)$$'
-	@LOGGIA_TROUBLES=12 $(SIMULATE) -count=$(or $(N),10) -run '^TestWholeSystem$$'
+	@$(SIMULATE) $(or $(MINUTES),18) '^TestSilentFaults$$'
+	@LOGGIA_TROUBLES=12 $(SIMULATE) $(or $(MINUTES),6) '^Test(NoFalseAlarms|RestoreOfAnyAge|RevertOfAnyNodes|WholeSystem)$$'
 
 simulate-liveness:
-	@LOGGIA_SEEDS=$(or $(N),200) $(SIMULATE) -run '^TestLiveness'
+	@$(GO) test -tags full -vet=off -count=1 -run '^TestLiveness.' ./testing/simulation
+	@$(SIMULATE) $(or $(MINUTES),10) '^TestLiveness$$'
 
 simulate-calm:
-	@LOGGIA_SEEDS=$(or $(N),100) $(SIMULATE) -run '^TestCalm'
+	@$(GO) test -tags full -vet=off -count=1 -run '^TestCalm.' ./testing/simulation
+	@$(SIMULATE) $(or $(MINUTES),12) '^TestCalm$$'
 
 # The seeds are fixed, so that a failure is most likely due to the change under test.
 test-simulation: ## three seeds each of the reference model, of silent faults in stores and of liveness, four of ordinary days, and one of restores

@@ -11,20 +11,22 @@ trap 'rm -rf "$logs"' EXIT
 summary=() status=0
 
 # choose ARGUMENT... selects sections from the array "names", or all without arguments. With --list, it prints them and exits.
+# An argument that is no section, such as "full", selects those that start with it and a dash.
 choose() {
-  local name
+  local name found
   if [[ ${1:-} == --list ]]; then
     printf '%s\n' "${names[@]}"
     exit
   fi
-  selection=("${names[@]}")
+  selection=()
   for name; do
-    chosen "$name" || {
+    found=$(printf '%s\n' "${names[@]}" | grep -xF -- "$name" || printf '%s\n' "${names[@]}" | grep -- "^$name-") || {
       echo "$0: no section '$name'; choose from: ${names[*]}" >&2
       exit 2
     }
+    mapfile -t -O "${#selection[@]}" selection <<<"$found"
   done
-  (($# == 0)) || selection=("$@")
+  (($#)) || selection=("${names[@]}")
 }
 
 # chosen NAME... succeeds if one of the sections is selected.
@@ -37,6 +39,9 @@ check() { if chosen "$1"; then section "$@"; fi; }
 section() {
   local name=$1 limit=$(($2 * 60)) start=$SECONDS result=ok code kept
   shift 2
+  if [[ -n ${CI_DEADLINE:-} ]] && ((EPOCHSECONDS + limit > CI_DEADLINE)); then # .ci/qualify sets it
+    limit=$((CI_DEADLINE > EPOCHSECONDS ? CI_DEADLINE - EPOCHSECONDS : 1))
+  fi
   printf '\n=== %s: %s\n' "$name" "$*"
   timeout --kill-after=30s "$limit" "$@" 2>&1 | tee "$logs/$name"
   code=${PIPESTATUS[0]}

@@ -24,8 +24,9 @@ else
   cp -R "$scripts/../testing/clients/dotnet" "$work/source" # the build writes next to its project file
   export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_GENERATE_ASPNET_CERTIFICATE=false
   export DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 NUGET_PACKAGES=$folder/nuget
-  "$folder/dotnet" publish "$work/source/Story.csproj" --output "$work/story" --disable-build-servers --verbosity quiet || {
-    echo "cannot build the .NET story; if NuGet is unreachable, set LOGGIA_DOTNET_BUILD to an existing build" >&2
+  "$folder/dotnet" publish "$work/source/Story.csproj" --output "$work/story" --disable-build-servers --verbosity quiet |
+    tee "$work/log" || {
+    ! grep -q NU1301 "$work/log" || echo "cannot run here: NuGet is unreachable; set LOGGIA_DOTNET_BUILD to an existing build" >&2
     exit 1
   }
 fi

@@ -5,13 +5,14 @@
 #   test-repeat.sh JOBS 'PACKAGE...' [FLAG OF A TEST PROGRAM...]
 #
 # ROUNDS (20) applies to the packages that cannot start another program, and PROCESS_ROUNDS (5) to the slower ones that can.
+# After the first two, a round starts only if it is likely to end within MINUTES (40).
 # Every second round shares each CPU with a busy loop, because some tests fail only on a slow machine.
 set -euo pipefail
-go=${GO:-go} jobs=$1 rounds=${ROUNDS:-20} process_rounds=${PROCESS_ROUNDS:-5}
+go=${GO:-go} jobs=$1 rounds=${ROUNDS:-20} process_rounds=${PROCESS_ROUNDS:-5} minutes=${MINUTES:-40}
 read -rd '' -a packages <<<"$2" || true
 shift 2
-[[ $rounds =~ ^(0|[1-9][0-9]*)$ && $process_rounds =~ ^(0|[1-9][0-9]*)$ ]] || {
-  echo "test-repeat.sh: ROUNDS ($rounds) and PROCESS_ROUNDS ($process_rounds) must be whole numbers" >&2
+[[ $rounds =~ ^(0|[1-9][0-9]*)$ && $process_rounds =~ ^(0|[1-9][0-9]*)$ && $minutes =~ ^(0|[1-9][0-9]*)$ ]] || {
+  echo "test-repeat.sh: ROUNDS ($rounds), PROCESS_ROUNDS ($process_rounds) and MINUTES ($minutes) must be whole numbers" >&2
   exit 2
 }
 unset LOGGIA_SEED LOGGIA_SUITE_SEED
@@ -50,8 +51,10 @@ export -f run_package
 export go
 "$go" list -export -test "${packages[@]}" >/dev/null # compiles what the programs share, so that they do not each compile it
 
-status=0
+status=0 took=()
 for ((round = 1; round <= rounds || round <= process_rounds; round++)); do
+  if ((round > 2)) && ((SECONDS + took[round - 2] > minutes * 60)); then break; fi # that round had the same load
+  began=$SECONDS
   selected=()
   for package in $all; do
     limit=$rounds
@@ -69,5 +72,7 @@ for ((round = 1; round <= rounds || round <= process_rounds; round++)); do
   printf '%s\n' "${selected[@]}" | xargs -P "$jobs" -I PACKAGE bash -c 'run_package "$@"' - PACKAGE "$@" || status=1
   stop_loops
   find "$work" -name '*.json' -exec cat {} \; -delete
+  took[round]=$((SECONDS - began))
 done
+echo "covered: $((round - 1)) rounds"
 exit "$status"

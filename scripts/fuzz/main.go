@@ -55,7 +55,7 @@ func run(ctx context.Context, each, build, total time.Duration, seed string) err
 		return err
 	}
 	turn := choose(all, int(total/(each+build)), day)
-	fmt.Printf("seed %s: %d of %d targets, %s each\n", seed, len(turn), len(all), each)
+	fmt.Printf("covered: %d of %d targets for %s each, seed %s\n", len(turn), len(all), each, seed)
 	var errs []error
 	for _, t := range turn {
 		if err := t.run(ctx, each); err != nil {

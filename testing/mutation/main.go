@@ -22,12 +22,14 @@ func main() {
 	only := flag.String("only", "", "run only the bugs whose name contains this text")
 	unbiased := flag.Bool("unbiased", false, "report which bugs the simulation finds without a bias, instead of running their tests")
 	seeds := flag.Int("seeds", 10, "with -unbiased: the number of seeds of each simulation")
+	part := flag.String("part", "1/1", "run only this share of the bugs, such as 2/3 for the second of three")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	selected := slices.DeleteFunc(bugs, func(b bug) bool { return !strings.Contains(b.name, *only) })
-	var err error
+	selected, err := share(selected, *part)
 	switch {
+	case err != nil:
 	case len(selected) == 0:
 		err = fmt.Errorf("-only %q: no bug's name contains this text; see testing/mutation/bugs.go", *only)
 	case *seeds < 1:
@@ -41,6 +43,18 @@ func main() {
 		fmt.Fprintln(os.Stderr, "planted:", err)
 		os.Exit(1)
 	}
+}
+
+// share returns every nth bug for a part "i/n", so that the slow bugs of one kind spread over all parts.
+func share(all []bug, part string) (selected []bug, _ error) {
+	var number, parts int
+	if _, err := fmt.Sscanf(part, "%d/%d\n", &number, &parts); err != nil || number < 1 || number > parts {
+		return nil, fmt.Errorf("-part %q: give a part and the number of parts, such as 2/3", part)
+	}
+	for i := number - 1; i < len(all); i += parts {
+		selected = append(selected, all[i])
+	}
+	return selected, nil
 }
 
 func run(ctx context.Context, selected []bug) error {
