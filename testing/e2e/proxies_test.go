@@ -79,18 +79,9 @@ func startProxy(t *testing.T, s *servers, program, configuration string) *cluste
 			"http { access_log off;\n" + configuration + "}\n"
 		args = []string{"-p", dir, "-e", "stderr", "-c"}
 	}
-	cmd := exec.Command(findProxy(t, program), append(args, writeIn(t, dir, "proxy.conf", configuration))...)
-	var log bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGKILL) // it may have refused its configuration
-		if err := cmd.Wait(); t.Failed() {
-			t.Logf("%s: %v\n%s", program, err, &log)
-		}
-	})
+	args = append(args, writeIn(t, dir, "proxy.conf", configuration))
+	proxy := startProgram(t, findProxy(t, program), filepath.Join(dir, "log"), args...)
+	t.Cleanup(func() { proxy.kill(t) })
 	c := &cluster{user: s.with("LOGGIA_ADDRESS=https://"+listen, "LOGGIA_CACERT="+ca, "XDG_STATE_HOME="+dir), dir: dir,
 		vars: with(s.vars, "LOGGIA_ADDRESS_WEST", "https://"+listen)}
 	c.vars["LOGGIA_CACERT"] = ca

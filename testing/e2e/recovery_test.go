@@ -174,6 +174,9 @@ func TestRestore(t *testing.T) {
 				t.Errorf("%s: %d %.200s", path, status, text)
 			}
 		}
+		if status, text := s.raw(t, s.user, "GET", "/pullz", ""); status != 200 {
+			t.Errorf("a load balancer drops the node: %d %s", status, text)
+		}
 		s.ok(t, "version", "revoke", "g/i/1.0.0", "--reason", "again")
 		s.ok(t, "version", "revoke", "g/i/1.0.0", "--undo")
 		s.ok(t, "publish", two, "g/i/0.1.0")

@@ -189,7 +189,7 @@ replace_secrets() {
   ready east-0 south-0
   eventually 60 members 3
   refuses 'token' loggia members --address loggia-west:7443 --cacert ca.crt --token-file old.token
-  [[ $way == recover ]] || refuses 'downloads are held' at loggia-south:7443 pull prod/south/1.0.0 -o -
+  [[ $way == recover ]] || eventually 60 prints 'downloads resume' at loggia-south:7443 status
   for text in 'bundle.crt' 'ca retire' 'encryption-set rotate' 'downloads resume'; do stolen "$text"; done
   cp new.crt ca.crt
   refuses 'certificate' loggia members --address loggia-west:7443 --cacert old.crt --token-file admin.token
