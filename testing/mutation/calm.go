@@ -16,6 +16,8 @@ func init() {
 
 // calmBugs each make a guard or the scheduler harm a healthy cluster. Ordinary events must show that.
 var calmBugs = []bug{
+	{name: "a store's health comes before separation", file: "internal/storeorder/storeorder.go", violates: "loss of redundancy",
+		right: "a.Sharing.Compare(b.Sharing), cmp.Compare(b.Fit, a.Fit)", wrong: "cmp.Compare(b.Fit, a.Fit), a.Sharing.Compare(b.Sharing)"},
 	{name: "a late survivor judges its catalog before it has caught up", file: "node/history/guard.go",
 		violates: "but not catalog-behind",
 		right:    "if e.verdict != behind && e.judgedIn == g.generation() {",

@@ -131,8 +131,8 @@ func (c *calm) disconnectSite() (end func()) {
 	})
 	for _, m := range site {
 		c.away[m] = true
-		c.today.noteAbsence(m)
 	}
+	c.today.noteAbsence(site[0])
 	for _, m := range site {
 		for _, other := range keepIf(c.nodes, c.isPresent) {
 			c.net.Cut(m.ip, other.ip)

@@ -91,6 +91,7 @@ func runCalmSeed(t *testing.T, seed uint64) {
 		for i := range calmDays {
 			c.runDay(workloads[work[i]], events[order[i]])
 		}
+		c.runStoreFaults(pick(c.sim, storeFaults))
 	})
 }
 

@@ -47,7 +47,7 @@ const (
 	// backfillTime is how long a slow store is busy at least. It writes one pack in 16 to 32 s.
 	backfillTime = 100 * time.Second
 	// inFlight is what a day's transfers may receive twice by design: each of 2 requests its last piece again if that lags.
-	// An interrupted link costs as much again, for the unfinished frames of 8 requests.
+	// Each interruption costs as much again, for the unfinished frames of 8 requests.
 	inFlight = 4 << 20
 	// chatterRate bounds the bytes per second of Raft, gossip and pings from one node to another.
 	chatterRate = 1 << 10
@@ -112,7 +112,7 @@ type day struct {
 	started time.Time // when d.to became a target of bulk
 	fixed   bool
 
-	interrupted bool // a node of either region went away during the work
+	interruptions int64 // how often a node of either region went away during the work
 
 	unique            int64 // the bytes that d.to lacks
 	unsaved           int64 // what a node of d.to had received, and not yet stored when it stopped
@@ -228,9 +228,11 @@ func (d *day) releaseFix() {
 	d.note("the fix took %.1f s", time.Since(released).Seconds())
 }
 
-// noteAbsence records that a node is going away.
+// noteAbsence records one interruption: that of a node, or of its whole site.
 func (d *day) noteAbsence(m *machine) {
-	d.interrupted = d.interrupted || !d.started.IsZero() && (m.region == d.from || m.region == d.to)
+	if !d.started.IsZero() && (m.region == d.from || m.region == d.to) {
+		d.interruptions++
+	}
 }
 
 // excuseUnsaved allows a region to receive again what was only in memory when one of its nodes stopped.
@@ -253,9 +255,7 @@ func (d *day) finish() {
 	delivered, links := d.inbound()
 	delivered -= d.delivered
 	allowed := d.unique*110/100 + inFlight + d.unsaved + links*chatterRate*int64(time.Since(d.began).Seconds())
-	if d.interrupted {
-		allowed += inFlight
-	}
+	allowed += d.interruptions * inFlight
 	balance := fmt.Sprintf("%s received %d KiB for %d KiB; %d KiB are allowed", d.to, delivered>>10, d.unique>>10, allowed>>10)
 	d.note("%s", balance)
 	if delivered > allowed || delivered < d.unique {

@@ -162,34 +162,45 @@ func TestSiteUploadStaysBesideItsBase(t *testing.T) {
 	})
 }
 
-// The small store has space for one second replica. Its last report still shows that space when the next is placed.
-func TestSiteSecondReplicaLeavesAStoreThatHasJustFilled(t *testing.T) {
+// The second store is larger than what the first has received when it fills, but is not known to hold the disk.
+func TestSiteOversizedUploadFillsOnlyOneStore(t *testing.T) {
+	for _, capacity := range []int64{7 << 20, 0} {
+		withSmallSite(t, 1<<20, []string{"a1", "b1"}, func(c *deltaCluster) {
+			c.publish(c.smallDisk(), "b")
+			c.addStoreToB(capacity)
+			cl := c.client("b")
+			defer cl.Close()
+			e := &entry{disk: slices.Concat(c.newDisk(2), make([]byte, 6<<20))}
+			request := v1.UploadRequest{ID: uuid.NewString(), Size: e.disk.Size(), Base: []string{"g/i/1.0.1"}}
+			same := func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }
+			options := publish.Options{Pool: buffer.New(32 << 20), Workers: 1, TempDir: c.dir}
+			for range 2 {
+				_, _, err := cl.PublishDisk(c.t.Context(), same, e.disk, options, nil)
+				if !errors.Is(err, gallery.ErrLimit) || !strings.Contains(err.Error(), "no other store is known") {
+					c.t.Fatalf("got %v", err)
+				}
+			}
+			if s, err := cl.Store(c.t.Context(), "b", "second"); err != nil || s.Replicas+s.Uploads > 0 {
+				c.t.Errorf("the upload went to the second store: %+v, %v", s, err)
+			}
+			c.publish(c.newDisk(2), "b")
+		})
+	}
+}
+
+func TestSiteSecondReplicaWaitsForASeparateStore(t *testing.T) {
 	withSmallSite(t, 64<<20, []string{"a1", "b1"}, func(c *deltaCluster) {
 		ctx := c.t.Context()
-		c.addStoreToB(5 << 19)
+		c.addStoreToB(3 << 19)
+		e := c.publish(c.newDisk(1), "b")
+		patch := v1.VersionPatch{TargetRegions: &[]v1.TargetRegion{{Name: "b", ReplicaCount: 2}}}
+		_, err := c.cl.PatchVersion(ctx, "g", "i", e.name, patch, client.Precondition{})
+		c.check(err)
 		<-time.After(time.Minute)
-		var versions []*entry
-		for range 2 {
-			versions = append(versions, c.publish(c.newDisk(1), "b"))
-		}
-		for _, e := range versions {
-			v, err := c.cl.Version(ctx, "g", "i", e.name, "")
-			c.check(err)
-			v.TargetRegions[0].ReplicaCount = 2
-			_, err = c.cl.PutVersion(ctx, v, client.Precondition{})
-			c.check(err)
-			c.await(time.Minute, "two replicas", func() error {
-				s, err := c.cl.VersionStatus(ctx, "g", "i", e.name)
-				c.check(err)
-				replicas := s.Regions[0].Replicas
-				if slices.ContainsFunc(replicas, func(r v1.Replica) bool { return r.Reason == "StoreFull" }) {
-					c.t.Fatalf("a replica has failed beside a store with space: %+v", replicas)
-				}
-				if len(replicas) != 2 || slices.ContainsFunc(replicas, func(r v1.Replica) bool { return r.State != "Completed" }) {
-					return fmt.Errorf("%+v", replicas)
-				}
-				return nil
-			})
+		s, err := c.cl.VersionStatus(ctx, "g", "i", e.name)
+		c.check(err)
+		if r := s.Regions[0].Replicas[1]; r.Store != "second" || r.Reason != "StoreFull" || !strings.Contains(r.LastError, "needs") {
+			c.t.Errorf("the second replica is %+v", r)
 		}
 	})
 }

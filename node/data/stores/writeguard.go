@@ -26,7 +26,7 @@ const (
 	writeTimeout    = 30 * time.Second
 	throttleTimeout = 2 * time.Minute
 	// refusalHold is how long a store that keeps refusing real data counts as failed, if no test write shows the fault.
-	refusalHold = 2 * time.Minute
+	refusalHold = time.Minute
 
 	// The bounds of a test write's size. After the store has rejected an object, the test uses that object's size,
 	// because a quota may have room for small objects only.

@@ -40,6 +40,9 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 			Free:      s.Capacity.Usable(),
 			FreeKnown: s.Capacity.Total > 0,
 		}
+		if len(s.Nodes) == 0 && s.Unserved == "" { // no node has reported on it since an upgrade
+			facts.Nodes = len(view.Nodes(k.Region))
+		}
 		if s.State != gallery.StoreOK || s.Unserved != "" {
 			facts.Fit = storeorder.Unhealthy
 		} else if facts.Related { // shared data may make it fit, so only a failed attempt tells
