@@ -4,8 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
-	"io"
+	"hash/crc32"
 	"os"
 	"slices"
 	"sort"
@@ -28,12 +29,18 @@ const (
 	maxFiltered = fanin * DefaultLimit
 )
 
+var (
+	castagnoli = crc32.MakeTable(crc32.Castagnoli)
+	errChanged = errors.New("read id set: a temporary file has changed; check its disk")
+)
+
 // run is an immutable file of (id, value) records, sorted by id.
 type run struct {
 	f      *os.File
 	level  int
 	count  int
 	fences []uint64        // first eight bytes of each page's first id
+	sums   []uint32        // CRC-32C of each page, because a set can decide a deletion
 	filter idfilter.Filter // nil if the run is too large
 	pages  sync.Pool
 }
@@ -61,15 +68,33 @@ func (r *run) find(page int, id chunk.ID) (uint64, bool, error) {
 		b = new([pageSize]byte)
 	}
 	defer r.pages.Put(b)
-	n := min(pageRecords, r.count-page*pageRecords)
-	if _, err := r.f.ReadAt(b[:n*recordSize], int64(page)*pageSize); err != nil {
-		return 0, false, fmt.Errorf("read id set: %w", err)
+	records, err := r.readPages(b[:], page)
+	if err != nil {
+		return 0, false, err
 	}
+	n := len(records) / recordSize
 	at, ok := sort.Find(n, func(i int) int { return bytes.Compare(id[:], b[i*recordSize:][:digest.Size]) })
 	if !ok {
 		return 0, false, nil
 	}
 	return binary.LittleEndian.Uint64(b[at*recordSize+digest.Size:]), true, nil
+}
+
+// readPages returns the verified records of as many pages as fit into buf, or none after the last page.
+func (r *run) readPages(buf []byte, first int) ([]byte, error) {
+	records := max(0, min(len(buf)/recordSize, r.count-first*pageRecords))
+	buf = buf[:records*recordSize]
+	if _, err := r.f.ReadAt(buf, int64(first)*pageSize); err != nil {
+		return nil, fmt.Errorf("read id set: %w", err)
+	}
+	number := first
+	for page := range slices.Chunk(buf, pageSize) {
+		if crc32.Checksum(page, castagnoli) != r.sums[number] {
+			return nil, errChanged
+		}
+		number++
+	}
+	return buf, nil
 }
 
 func (r *run) close() error { return r.f.Close() }
@@ -96,7 +121,10 @@ func newRunWriter(dir string, records int) (*runWriter, error) {
 func (w *runWriter) add(record []byte) {
 	if w.run.count%pageRecords == 0 {
 		w.run.fences = append(w.run.fences, prefix(record))
+		w.run.sums = append(w.run.sums, 0)
 	}
+	sum := &w.run.sums[len(w.run.sums)-1]
+	*sum = crc32.Update(*sum, castagnoli, record)
 	if w.run.filter != nil {
 		w.run.filter.Add(chunk.ID(record[:digest.Size]))
 	}
@@ -133,24 +161,28 @@ func writeRun(dir string, entries *idmap.Map[uint64]) (*run, error) {
 }
 
 type reader struct {
-	r      *bufio.Reader
-	record [recordSize]byte
-	ok     bool
+	run     *run
+	page    int // the next to read
+	buf     []byte
+	pending []byte // the rest of buf
+	record  [recordSize]byte
+	ok      bool
 }
 
 func newReader(r *run) (*reader, error) {
-	size := int64(r.count) * recordSize
-	rd := &reader{r: bufio.NewReaderSize(io.NewSectionReader(r.f, 0, size), 256<<10)}
+	rd := &reader{run: r, buf: make([]byte, 64*pageSize)}
 	return rd, rd.next()
 }
 
-func (r *reader) next() error {
-	_, err := io.ReadFull(r.r, r.record[:])
-	r.ok = err == nil
-	if err != nil && err != io.EOF {
-		return fmt.Errorf("read id set: %w", err)
+func (r *reader) next() (err error) {
+	if len(r.pending) == 0 {
+		r.pending, err = r.run.readPages(r.buf, r.page)
+		r.page += len(r.buf) / pageSize
 	}
-	return nil
+	n := copy(r.record[:], r.pending)
+	r.pending = r.pending[n:]
+	r.ok = n > 0
+	return err
 }
 
 func (r *run) each(fn func(id chunk.ID) error) error {

@@ -31,7 +31,7 @@ var sharedReserved atomic.Int64
 var ErrClosed = errors.New("id set is closed")
 
 // Set maps chunk ids to values. It keeps a limited number of entries in memory and spills the rest to sorted runs in
-// unlinked temporary files. Spilled entries cost 8 bytes of memory per 102, and up to 8 MiB for filters that spare
+// unlinked temporary files. Spilled entries cost 12 bytes of memory per 102, and up to 8 MiB for filters that spare
 // most reads for an absent id. It is safe for concurrent use.
 type Set struct {
 	dir   string

@@ -34,6 +34,8 @@ const (
 var (
 	// ErrDamaged means that a segment is malformed or inconsistent, or does not match its digest.
 	ErrDamaged = errors.New("index segment is damaged")
+	// ErrWrongEntry wraps ErrDamaged. The records of one pack cannot be true, but the rest of the segment is usable.
+	ErrWrongEntry = fmt.Errorf("%w: the entry of a pack is wrong", ErrDamaged)
 	// ErrVersion means that the segment's format is newer than this release supports.
 	ErrVersion = errors.New("unknown index version")
 	// ErrLimit means that a pack does not fit into a segment.

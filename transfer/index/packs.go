@@ -32,6 +32,19 @@ func (s *Segment) Packs(fn func(Pack, *pack.Directory) error) error {
 	return nil
 }
 
+// Matches reports whether dir is the pack's directory. The id is the digest of that, so this verifies all of an index
+// entry but its epoch, without reading the pack.
+func (p Pack) Matches(dir *pack.Directory) bool {
+	var offset int64
+	for i := range dir.Frames {
+		if dir.Frames[i].Offset != offset {
+			return false
+		}
+		offset = dir.Frames[i].End()
+	}
+	return dir.Size() == p.Size && dir.ID() == p.ID
+}
+
 // packReader reads the packs of a segment in order.
 type packReader struct {
 	head                  header

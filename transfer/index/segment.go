@@ -289,7 +289,7 @@ func (s *Segment) findInLastFrame(r *scratch, id chunk.ID) (Location, bool, erro
 		return Location{}, false, nil
 	}
 	if int64(f.offset)+int64(f.stored) > p.Size || uint64(offset)+uint64(length) > uint64(f.plain) {
-		return Location{}, false, damaged("frame %s reaches beyond its pack, or a chunk beyond it", f.id.Short())
+		return Location{}, false, fmt.Errorf("%w: frame %s reaches beyond its pack, or a chunk beyond it", ErrWrongEntry, f.id.Short())
 	}
 	return Location{
 		Kind:        p.Kind,

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
@@ -225,6 +226,7 @@ type spool struct {
 	head []byte
 	f    *os.File // nil if everything is in head
 	w    *bufio.Writer
+	sum  uint32 // CRC-32 of the bytes for f; the segment's digest would hide a change in them
 }
 
 func (s *spool) expect(n int) { s.head = slices.Grow(s.head, min(n, spoolMemory)) }
@@ -239,6 +241,7 @@ func (s *spool) write(b []byte) error {
 			return fmt.Errorf("spool index segment: %w", err)
 		}
 	}
+	s.sum = crc32.Update(s.sum, crc32.IEEETable, b)
 	if _, err := s.w.Write(b); err != nil {
 		return fmt.Errorf("spool index segment: %w", err)
 	}
@@ -264,7 +267,11 @@ func (s *spool) copyTo(w io.Writer) error {
 	if _, err := s.f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	_, err := io.Copy(w, s.f)
+	read := crc32.NewIEEE()
+	_, err := io.Copy(io.MultiWriter(w, read), s.f)
+	if err == nil && read.Sum32() != s.sum {
+		return fmt.Errorf("a temporary file in %s has changed; check its disk", s.dir)
+	}
 	return err
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
@@ -118,27 +117,12 @@ func (u *uploadStore) eachOwnChunk(ctx context.Context, fn func(chunk.ID) error)
 	if err != nil {
 		return err
 	}
-	v, err := u.repo.Open(ctx, refs) // ensures that the local segment files exist
+	v, err := u.repo.Open(ctx, refs)
 	if err != nil {
 		return err
 	}
 	defer v.Close()
-	for _, ref := range refs {
-		s, err := index.OpenFile(filepath.Join(u.repo.Cache, ref.ID.String()))
-		if err != nil {
-			return fmt.Errorf("open own segment: %w", err)
-		}
-		err = eachDataChunk(s, fn)
-		s.Close()
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func eachDataChunk(s *index.Segment, fn func(chunk.ID) error) error {
-	return s.Packs(func(p index.Pack, dir *pack.Directory) error {
+	return v.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
 		if p.Kind != pack.Data {
 			return nil
 		}

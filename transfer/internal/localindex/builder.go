@@ -236,12 +236,7 @@ func (s *segment) scan(fn func(chunk.ID)) error {
 	if err != nil {
 		return err
 	}
-	if err := index.Scan(f, info.Size(), s.id, fn); err != nil {
-		s.distrustFile()
-		return err
-	}
-	s.markVerified(info)
-	return nil
+	return s.verify(f, info, func(r io.Reader) error { return index.Scan(r, info.Size(), s.id, fn) })
 }
 
 // merge replaces some runs with one that has only the needed entries.

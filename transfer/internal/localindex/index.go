@@ -161,7 +161,8 @@ func (x *Index) addFile(s *segment, path string) error {
 	if err := os.Rename(path, x.Path(s.id)); err != nil {
 		return err
 	}
-	return s.trustFile()
+	s.fileReplaced()
+	return nil
 }
 
 // Stored records that the store has a segment, so its file stays until it is pruned.

@@ -12,6 +12,7 @@ import (
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
+	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/index"
 )
@@ -75,6 +76,7 @@ func TestListAgreesWithItsSegments(t *testing.T) {
 			restart()
 			g.flipBit(g.Path(live[g.r.IntN(len(live))].ID))
 		},
+		func() { g.flipBit(g.Path(live[g.r.IntN(len(live))].ID)) },
 		func() { _ = os.Remove(g.Path(live[g.r.IntN(len(live))].ID)) },
 		func() { // the pause after a failure ends
 			g.mu.Lock()
@@ -306,5 +308,59 @@ func TestIndexWithRunsCoversEveryLargeSegment(t *testing.T) {
 	g.settle(l)
 	if direct := l.currentPlan().direct; len(direct) > 0 {
 		t.Errorf("no run covers the segments %v", direct)
+	}
+}
+
+func TestAllocateRefusesTheReserve(t *testing.T) {
+	for _, c := range []struct {
+		total, fits int64
+		useReserve  bool
+	}{{1 << 20, 400, false}, {1 << 20, 1900, true}, {16_000, 1200, false}} {
+		h := NewShared(nil, 1600, false)
+		h.SpaceOf = func(string) (hostfs.Space, error) { return hostfs.Space{Total: c.total, Free: 2000}, nil }
+		if room, known := h.Room(""); !known || (room == c.fits) == c.useReserve {
+			t.Errorf("%+v: room for %d bytes", c, room)
+		}
+		for range 2 {
+			done, err := h.Allocate("", c.fits, c.useReserve)
+			if err != nil {
+				t.Fatalf("%+v: %v", c, err)
+			}
+			if _, err := h.Allocate("", 1, c.useReserve); !errors.Is(err, ErrNoSpace) {
+				t.Errorf("%+v: one more byte gives %v", c, err)
+			}
+			done()
+		}
+	}
+}
+
+func TestDiskThatKeepsCorruptingRunsGetsAPause(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		l := g.open(g.publishDistinct(5))
+		for range 2 {
+			g.settle(l)
+			g.must(os.Truncate(g.runFiles()[0], 100))
+			g.compare(l, idOf(7), nil)
+		}
+		g.settle(l)
+		if g.Err() == nil || len(g.runFiles()) > 0 {
+			t.Errorf("runs %v, error %v", g.runFiles(), g.Err())
+		}
+	})
+}
+
+func TestTableDeletesWhatIsNoRun(t *testing.T) {
+	g := newRig(t)
+	refs := g.publishDistinct(5)
+	l := g.open(refs)
+	g.settle(l)
+	l.Close()
+	path := g.runFiles()[0]
+	g.must(os.Rename(path, path+"-temporary")) // intact, but perhaps not durable
+	g.must(os.WriteFile(path, []byte("another format"), 0o600))
+	g.List(refs).Close()
+	if left, err := os.ReadDir(filepath.Dir(path)); len(left) > 0 || err != nil {
+		t.Errorf("%v are left: %v", left, err)
 	}
 }

@@ -2,6 +2,7 @@ package localindex
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -153,10 +154,14 @@ func (l *List) Search(id chunk.ID, try func(i int, s *index.Segment) (more bool,
 		for _, i := range positions {
 			s, err := l.segments[i].reader(p.inMemory[i])
 			if err != nil {
-				return false, l.segments[i].recheck(err)
+				return false, err
 			}
-			if more, err := try(i, s); !more || err != nil {
-				return false, l.segments[i].recheck(err)
+			more, err := try(i, s)
+			if errors.Is(err, index.ErrWrongEntry) {
+				continue // like an entry with a wrong chunk id, it locates nothing until a repair has rebuilt it
+			}
+			if !more || err != nil {
+				return false, err
 			}
 		}
 		return true, nil

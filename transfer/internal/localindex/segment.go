@@ -40,6 +40,7 @@ type segment struct {
 
 	verifying sync.Mutex                  // held while the file is hashed
 	verified  atomic.Pointer[fs.FileInfo] // the file that matched id
+	sums      atomic.Pointer[checksums]   // set before verified; the same for every intact file
 	rejected  atomic.Bool                 // the file is unreadable or did not match
 
 	file atomic.Pointer[os.File] // verified; see Shared.setFile
@@ -75,7 +76,7 @@ func (s *segment) reader(inMemory bool) (*index.Segment, error) {
 	return r, err
 }
 
-// ReadAt implements io.ReaderAt. It reads only from a file that was verified.
+// ReadAt implements io.ReaderAt. It returns only verified bytes, and replaces a file that has changed.
 func (s *segment) ReadAt(b []byte, off int64) (int, error) {
 	for failures := 0; ; {
 		f := s.file.Load()
@@ -88,13 +89,19 @@ func (s *segment) ReadAt(b []byte, off int64) (int, error) {
 		if !s.read.Load() {
 			s.read.Store(true)
 		}
-		n, err := f.ReadAt(b, off)
-		switch {
-		case err == nil || failures > 0 && !errors.Is(err, os.ErrClosed):
-			return n, err
-		case !errors.Is(err, os.ErrClosed): // the disk fails, or the file was truncated
-			failures++
+		sums := s.sums.Load()
+		n := int(max(0, min(int64(len(b)), sums.size-off)))
+		switch err := sums.read(f, b[:n], off); {
+		case err == nil && n < len(b):
+			return n, io.EOF
+		case err == nil:
+			return n, nil
+		case !errors.Is(err, os.ErrClosed):
 			s.distrustFile()
+			failures++
+			if failures > 1 {
+				return 0, s.lost(err)
+			}
 		}
 	}
 }
@@ -111,48 +118,35 @@ func (s *segment) isVerified(info fs.FileInfo) bool {
 	return known != nil && os.SameFile(*known, info) && (*known).Size() == info.Size() && (*known).ModTime().Equal(info.ModTime())
 }
 
-func (s *segment) markVerified(info fs.FileInfo) {
+// verify passes a file to hash, which must read all of it and compare it with s.id. The caller must hold s.verifying.
+func (s *segment) verify(f *os.File, info fs.FileInfo, hash func(io.Reader) error) error {
+	sums := &checksums{blocks: make([]uint32, 0, min(info.Size(), index.MaxSegment)/blockSize+1)}
+	if err := hash(io.TeeReader(io.NewSectionReader(f, 0, index.MaxSegment+1), sums)); err != nil {
+		s.distrustFile()
+		return err
+	}
+	s.sums.Store(sums)
 	s.verified.Store(&info)
 	s.rejected.Store(false)
+	return nil
 }
 
 func (s *segment) distrustFile() {
 	s.verified.Store(nil)
 	s.rejected.Store(true)
-	s.inMemory.Store(nil)
 	s.x.shared.setFile(s, nil)
 }
 
-// recheck passes on the error of a lookup. If that has met an invalid record, the file may have changed since it was
-// verified. The lookup then fails with ErrUnavailable, and the next one downloads the file again.
-func (s *segment) recheck(err error) error {
-	if !errors.Is(err, index.ErrDamaged) {
-		return err
-	}
-	s.distrustFile()
-	s.onDemand.Store(nil)
-	if s.open() == nil {
-		return err
-	}
-	s.x.losses.Add(1)
-	return fmt.Errorf("%w: %w: the file of segment %s has become corrupt", blobstore.ErrUnavailable, ErrUnavailable, s.id.Short())
-}
-
-// trustFile accepts a file that this process has just written and verified.
-func (s *segment) trustFile() error {
+// fileReplaced makes the next read open and verify the file that this process has just written.
+func (s *segment) fileReplaced() {
 	s.verifying.Lock()
 	defer s.verifying.Unlock()
-	info, err := os.Stat(s.x.Path(s.id))
-	if err != nil {
-		return err
-	}
-	s.markVerified(info)
+	s.verified.Store(nil)
+	s.rejected.Store(false)
 	s.x.shared.setFile(s, nil)
-	return nil
 }
 
-// open opens the file, and verifies it unless this process has done so. Undetected corruption would spread, because
-// records are copied into other segments.
+// open opens the file, and verifies it unless this process has done so.
 func (s *segment) open() error {
 	s.verifying.Lock()
 	defer s.verifying.Unlock()
@@ -162,14 +156,12 @@ func (s *segment) open() error {
 	}
 	info, err := f.Stat()
 	if err == nil && !s.isVerified(info) {
-		err = index.Verify(io.NewSectionReader(f, 0, index.MaxSegment+1), s.id)
+		err = s.verify(f, info, func(r io.Reader) error { return index.Verify(r, s.id) })
 	}
 	if err != nil {
 		_ = f.Close() // it was only read
-		s.distrustFile()
 		return err
 	}
-	s.markVerified(info)
 	s.x.shared.setFile(s, f)
 	return nil
 }
@@ -189,7 +181,8 @@ func (s *segment) load(ctx context.Context, ref Ref, fetch Fetch) error {
 	if err := fetch(ctx, ref); err != nil {
 		return err
 	}
-	return s.trustFile()
+	s.fileReplaced()
+	return nil
 }
 
 // openOrReplace is open for a lookup. Concurrent lookups share the download of a bad file.
@@ -205,11 +198,16 @@ func (s *segment) openOrReplace() error {
 		err = s.open()
 	}
 	if err != nil {
-		s.x.losses.Add(1)
-		// The cause is not wrapped, because callers would take it for a finding about the chunk that they look for.
-		return fmt.Errorf("%w: %w: segment %s: %v", blobstore.ErrUnavailable, ErrUnavailable, s.id.Short(), err)
+		return s.lost(err)
 	}
 	return nil
+}
+
+// lost records that there is no intact file. The cause is not wrapped, because callers would take it for a finding about
+// the chunk that they look for.
+func (s *segment) lost(cause error) error {
+	s.x.losses.Add(1)
+	return fmt.Errorf("%w: %w: segment %s: %v", blobstore.ErrUnavailable, ErrUnavailable, s.id.Short(), cause)
 }
 
 func (s *segment) replace(cause error) error {

@@ -3,9 +3,12 @@ package localindex
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"testing"
+	"time"
 
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/index"
 )
 
@@ -27,8 +30,67 @@ func TestFileThatBecomesCorruptInUseIsReplaced(t *testing.T) {
 	copy(b[at:], bytes.Repeat([]byte{0xff}, 64)) // the record of that pack
 	g.must(os.WriteFile(g.Path(refs[0].ID), b, 0o600))
 
-	if _, _, _, err := l.Find(idOf(40), nil); !errors.Is(err, ErrUnavailable) || errors.Is(err, index.ErrDamaged) || !l.Stale() {
-		t.Errorf("the lookup gives %v, and the list is stale: %v", err, l.Stale())
-	}
 	g.compare(l, idOf(40), nil)
+}
+
+func TestReadReturnsOnlyVerifiedBytes(t *testing.T) {
+	g := newRig(t)
+	ref := g.publish(600, g.r.Uint64) // more than one read buffer
+	s := g.open([]Ref{ref}).segments[0]
+	want, err := os.ReadFile(g.Path(ref.ID))
+	g.must(err)
+	for round := range int64(10) {
+		g.flipBit(g.Path(ref.ID))
+		got := make([]byte, len(want)+1)
+		cut := g.r.IntN(len(want))
+		_, err := s.ReadAt(got[:cut], 0)
+		g.must(err)
+		n, err := s.ReadAt(got[cut:], int64(cut))
+		if err != io.EOF || !bytes.Equal(got[:cut+n], want) || g.fetches.Load() != round+2 {
+			t.Fatalf("round %d: %d bytes after %d downloads, %v", round, cut+n, g.fetches.Load(), err)
+		}
+	}
+}
+
+// The store does not have a new segment yet, so the error must blame neither the store nor its data.
+func TestChangedNewSegmentIsRefused(t *testing.T) {
+	for _, readBefore := range []bool{false, true} {
+		g := newRig(t)
+		f := g.write(t.TempDir(), 1, g.r.Uint64)
+		l, err := g.Add(1, []index.File{f})
+		g.must(err)
+		defer l.Close()
+		if readBefore {
+			_, err := l.Segment(0)
+			g.must(err)
+		}
+		g.flipBit(g.Path(f.ID))
+		_, err = l.segments[0].ReadAt(make([]byte, f.Size), 0)
+		if !errors.Is(err, ErrUnavailable) || errors.Is(err, index.ErrDamaged) || !l.Stale() || g.fetches.Load() > 0 {
+			t.Errorf("read before: %v; %v after %d downloads", readBefore, err, g.fetches.Load())
+		}
+	}
+}
+
+func TestClosedListRefusesReads(t *testing.T) {
+	g := newRig(t)
+	l := g.open(g.publishDistinct(1))
+	l.Close()
+	if _, _, _, err := l.Find(idOf(1), nil); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestFailedDownloadIsRepeatedAfterAPause(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		l := g.List([]Ref{{ID: idOf(1)}})
+		defer l.Close()
+		for _, want := range []int64{1, 1, 2} {
+			if _, err := l.Segment(0); !errors.Is(err, ErrUnavailable) || g.fetches.Load() != want {
+				t.Errorf("%v after %d downloads, want %d", err, g.fetches.Load(), want)
+			}
+			<-time.After(replacePause / 2)
+		}
+	})
 }
