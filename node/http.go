@@ -65,6 +65,8 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Hold:    requestHold{n},
 		Intake:  n.intake,
 		Log:     log,
+
+		Substitutes: r.repos,
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
 

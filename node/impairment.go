@@ -21,9 +21,12 @@ const (
 func (n *Node) advertiseImpairment(ctx context.Context, repos *stores.RepositoryCache) error {
 	usable := func(s *gallery.Store) bool { return repos.Has(s.ID) && repos.Down(s.ID) == nil }
 	for backoff.Sleep(ctx, impairmentInterval) == nil {
+		noIndex := repos.IndexImpaired()
+		n.indexFaultKnown.Store(noIndex && n.gossip.Impairment().NoIndex)
 		n.gossip.SetImpairment(gossip.Impairment{
 			NoLeader: n.reads.Age() > leaderlessAfter,
 			NoStore:  !slices.ContainsFunc(n.machine.View().Stores(n.id.Region), usable),
+			NoIndex:  noIndex,
 		})
 	}
 	return nil

@@ -28,6 +28,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/budget"
+	"loggia/internal/diskspace"
 	"loggia/internal/feature"
 	"loggia/internal/logbridge"
 	"loggia/internal/longpoll"
@@ -61,6 +62,8 @@ type Node struct {
 	life   lifecycle
 	fatal  chan error
 	halt   halted
+
+	indexFaultKnown atomic.Bool // gossip has advertised NoIndex for impairmentInterval
 
 	unlimitedLog *slog.Logger // log without the limit on repeated messages, for components that apply their own
 
@@ -129,6 +132,8 @@ type World struct {
 	IndexRuns bool
 	// SplitCommits makes even the smallest disk commit its segments in several commands.
 	SplitCommits bool
+	// IndexSpace, if set, measures the disk of the index cache, so that a simulation can fill it.
+	IndexSpace *diskspace.Meter
 
 	budget *budget.Budget // nil leaves out the machine's load and its limit on open files
 }

@@ -35,6 +35,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			p.exposure,
 			p.region.manager,
 			stores.IndexHealth{Self: n.id.Node, Region: n.id.Region, State: n.machine, Repos: p.region.repos},
+			p.region.cacheLock,
 			p.region.uploads,
 			p.region.catalogs,
 			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live, Clock: n.clock},

@@ -38,6 +38,10 @@ func (c pullCheck) ServesPulls(ctx context.Context) error {
 	if v.Node(c.n.id.Node).IsWitness() {
 		return errors.New("this node is a witness, which stores no images")
 	}
+	// Nodes whose caches fill together must hear of each other first, or all would leave the load balancer.
+	if c.n.indexFaultKnown.Load() && c.repos.SubstituteForAll() != "" {
+		return errors.New("this node's index cache is full or still loading, and another node of the region serves its stores")
+	}
 	return c.checkStores(v)
 }
 

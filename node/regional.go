@@ -48,6 +48,8 @@ type regional struct {
 	damage  *stores.DamageQueue
 	manager *stores.Manager
 
+	cacheLock *indexCacheLock
+
 	limiter *bandwidth.Limiter
 	finder  *replication.Finder
 
@@ -145,14 +147,17 @@ func (r *regional) buildStores() error {
 	if err := os.MkdirAll(cache, 0o700); err != nil {
 		return fmt.Errorf("create the index cache; check index_cache.path: %w", err)
 	}
+	r.cacheLock = lockIndexCache(n, cache)
+	n.life.onStop("index cache", func(context.Context) error { return r.cacheLock.Close() })
 
 	r.damage = stores.NewDamageQueue(n.machine, n.proposer, n.clock, n.logger("stores"))
 	r.repos = stores.NewRepositoryCache(stores.CacheOptions{
 		Damage:       r.damage,
 		Keys:         r.keys,
 		Cache:        cache,
-		Space:        n.diskCache.Space(),
+		Space:        cmp.Or(n.world.IndexSpace, n.diskCache.Space()),
 		AlwaysRuns:   n.world.IndexRuns,
+		Neighbors:    n.roster,
 		SplitCommits: n.world.SplitCommits,
 		State:        n.machine,
 		Pool:         r.memory.reads,

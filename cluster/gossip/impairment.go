@@ -9,6 +9,7 @@ import (
 type Impairment struct {
 	NoLeader bool `json:"l,omitempty"` // it cannot commit results
 	NoStore  bool `json:"s,omitempty"` // it can use none of its region's stores
+	NoIndex  bool `json:"x,omitempty"` // its index cache is full or loading; releases up to 0.10.0 ignore this
 }
 
 // Impairment returns what this node advertises.

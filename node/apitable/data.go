@@ -124,7 +124,7 @@ func (h Handlers) uploads() []Route {
 			Pattern:  "POST " + uploadPath + "/open",
 			ID:       "resumeUpload",
 			Summary:  "Resume an upload on this node",
-			Mode:     Local,
+			Mode:     NewHolder,
 			At:       authz.ByHandler,
 			NoChange: true,
 			Params:   "subscription",

@@ -26,6 +26,8 @@ type Router interface {
 	ToLeader(http.Handler) http.Handler
 	ToRegion(http.Handler) http.Handler
 	ToHolder(http.Handler) http.Handler
+	// ToNewHolder forwards a request to take over an upload, if this node leaves that to another.
+	ToNewHolder(http.Handler) http.Handler
 	// ToOutgoingLeader is ToLeader for a request that must not be repeated with the next leader.
 	ToOutgoingLeader(http.Handler) http.Handler
 	// FindHolder brings the row of the upload in the path up to date.
@@ -94,6 +96,8 @@ func (m *Mux) Handler(route Route) http.Handler {
 		return m.o.Router.ToOutgoingLeader(guard(serve))
 	case Regional:
 		return guard(m.o.Router.ToRegion(serve))
+	case NewHolder:
+		return m.o.Router.FindHolder(guard(m.o.Router.ToNewHolder(serve)))
 	case Holder:
 		return m.o.Router.FindHolder(guard(m.o.Router.ToHolder(serve)))
 	}

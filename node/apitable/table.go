@@ -39,13 +39,14 @@ type Mode int
 
 // The modes.
 const (
-	Local    Mode = iota + 1 // the node that received the request, from its state as it is
-	Read                     // the same node, after a read barrier; takes the consistency parameter
-	Write                    // the leader; takes an idempotency key
-	Leader                   // the leader, for operations that are not a single Raft command
-	Regional                 // a node of the region in the path
-	Holder                   // the node that holds the upload in the path
-	Handover                 // the current leader, and never its successor
+	Local     Mode = iota + 1 // the node that received the request, from its state as it is
+	Read                      // the same node, after a read barrier; takes the consistency parameter
+	Write                     // the leader; takes an idempotency key
+	Leader                    // the leader, for operations that are not a single Raft command
+	Regional                  // a node of the region in the path
+	Holder                    // the node that holds the upload in the path
+	Handover                  // the current leader, and never its successor
+	NewHolder                 // like Local, unless the node leaves the upload in the path to a neighbor
 )
 
 // Auth says how a route authenticates its caller.

@@ -32,4 +32,11 @@ var (
 		Meaning:  "A node's index cache has used 80% of its room, or cannot be written",
 		Runbook:  indexes + "an-index-cache-is-nearly-full",
 	})
+	IndexCacheShared = register(Kind{
+		Code:     "index-cache-shared",
+		Check:    "index",
+		Severity: warning,
+		Meaning:  "Two running nodes have the same index cache",
+		Runbook:  indexes + "two-nodes-share-an-index-cache",
+	})
 )

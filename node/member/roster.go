@@ -47,13 +47,20 @@ func (r Roster) TakesWork(id gallery.NodeID) bool {
 		return true
 	case m.Meta.Impairment.NoLeader:
 		return false
-	case m.Meta.Impairment.NoStore: // without a better node, it must try and report why the work fails
+	case m.Meta.Impairment.NoStore, m.Meta.Impairment.NoIndex: // without a better node, it must try and report why the work fails
 		return !slices.ContainsFunc(r.Gossip.Members(), func(other gossip.Member) bool {
 			unimpaired := other.Meta.Impairment == gossip.Impairment{}
 			return other.Meta.Region == m.Meta.Region && other.State == gossip.IsAlive && unimpaired
 		})
 	}
 	return true
+}
+
+// CanSubstitute reports whether this node may leave work to another. Unlike TakesWork, it is false in case of doubt.
+func (r Roster) CanSubstitute(id gallery.NodeID) bool {
+	m := r.Gossip.Member(string(id))
+	well := m.State == gossip.IsAlive && m.Meta.Impairment == gossip.Impairment{}
+	return id != r.Self && well && r.Reaches(id)
 }
 
 // Reaches reports whether a request from this node to another is likely to get a response. Use it to choose a peer.

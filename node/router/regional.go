@@ -9,11 +9,15 @@ import (
 	"loggia/node/member"
 )
 
-// ToRegion runs next if this node is in the region in the path, and otherwise forwards the request there.
+// ToRegion runs next if this node is in the region in the path and has no substitute, and otherwise forwards the request there.
 func (rt *Router) ToRegion(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		region := gallery.RegionName(r.PathValue("region"))
-		if IsForwarded(r) || region == rt.o.Region {
+		var substitute gallery.NodeID
+		if region == rt.o.Region {
+			substitute = rt.o.Substitutes.SubstituteForAll()
+		}
+		if IsForwarded(r) || region == rt.o.Region && substitute == "" {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -23,15 +27,19 @@ func (rt *Router) ToRegion(next http.Handler) http.Handler {
 			return
 		}
 		rt.describeEntry(r)
-		if err := rt.sendToRegion(w, r, region, body); err != nil {
+		nodes := []gallery.NodeID{substitute}
+		if substitute == "" {
+			nodes = rt.workersFirst(rt.o.Roster.NodesIn(region))
+		}
+		if err := rt.sendToRegion(w, r, region, nodes, body); err != nil {
 			rt.Refuse(w, r, err)
 		}
 	})
 }
 
 // sendToRegion tries the nodes of a region in order, and streams the response of the first that can be reached.
-func (rt *Router) sendToRegion(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
-	nodes := rt.workersFirst(rt.o.Roster.NodesIn(region))
+func (rt *Router) sendToRegion(w http.ResponseWriter, r *http.Request, region gallery.RegionName, nodes []gallery.NodeID,
+	body []byte) error {
 	if len(nodes) == 0 {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "forward to region", Resource: string(region), Message: "it has no nodes"}
 	}

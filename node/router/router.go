@@ -56,6 +56,8 @@ type Options struct {
 	Hold    Hold // may be nil
 	Intake  *admission.Intake
 	Log     *slog.Logger
+
+	Substitutes Substitutes
 }
 
 // Router sends each request to the right API and the right node. It is safe for concurrent use.

@@ -22,6 +22,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/cluster/port"
+	"loggia/internal/diskspace"
 	"loggia/node"
 	"loggia/node/config"
 	"loggia/node/member"
@@ -66,6 +67,7 @@ type machine struct {
 	skew   time.Duration // clock skew, applied at the next start
 
 	indexRuns, splitCommits bool // see node.World
+	indexSpace              *diskspace.Meter
 }
 
 const (
@@ -184,6 +186,7 @@ func (c *cluster) tryStart(m *machine) error {
 			}
 			return host.Listen(port)
 		}}}
+	w.IndexSpace = m.indexSpace
 	w.IndexRuns = m.indexRuns
 	w.SplitCommits = m.splitCommits
 	skew := m.skew

@@ -140,6 +140,7 @@ func (s *rot) run() {
 		s.restoreAfterMoves, s.nightlyBuilds}
 	for step := 0; step < 30 && !s.t.Failed(); step++ {
 		s.damageRuns()
+		s.damageSegments()
 		oneOf(s, steps)()
 		<-time.After(time.Duration(s.r.IntN(2)*s.r.IntN(12000)) * time.Millisecond)
 	}

@@ -201,6 +201,9 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 	if r.marks.missing > 0 {
 		return stop(ErrUnreadable, "%d referenced chunks are missing from the index", r.marks.missing)
 	}
+	if err := r.checkEntries(); err != nil {
+		return err
+	}
 	if err := r.settle(ctx, true); err != nil {
 		return err
 	}

@@ -117,7 +117,7 @@ func New(o Options) (*Repository, error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(o.Cache, 0o700); err != nil {
-		return nil, fmt.Errorf("create index cache: %w", err)
+		return nil, cacheError("create index cache", err)
 	}
 	limits := o.Indexes
 	if limits == nil {
@@ -255,7 +255,7 @@ func (r *Repository) writerDir() (string, error) {
 	_ = os.MkdirAll(r.Cache, 0o700) // it may have been deleted; MkdirTemp reports a failure
 	dir, err := os.MkdirTemp(r.Cache, writerPrefix)
 	if err != nil {
-		return "", fmt.Errorf("create directory of local segments: %w", err)
+		return "", cacheError("create directory of local segments", err)
 	}
 	r.local.writers[filepath.Base(dir)] = true
 	return dir, nil

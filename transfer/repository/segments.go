@@ -14,6 +14,7 @@ import (
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/internal/diskspace"
+	"loggia/internal/hostfs"
 	"loggia/transfer/index"
 	"loggia/transfer/internal/localindex"
 )
@@ -86,6 +87,14 @@ func (r *Repository) CheckIndexSpace(diskSize int64) error {
 // IndexErr returns why the cache cannot be written, or nil. That is ErrIndexSpace while it has no room for the segment
 // that it last refused. If only the lookup table cannot be written, lookups are slower, but correct.
 func (r *Repository) IndexErr() error {
+	if err := r.IndexSpaceErr(); err != nil {
+		return err
+	}
+	return r.local.index.Err()
+}
+
+// IndexSpaceErr is like IndexErr, but ignores the lookup table.
+func (r *Repository) IndexSpaceErr() error {
 	if n := r.local.refused.Load(); n > 0 {
 		done, err := r.allocate(n, false)
 		if err != nil {
@@ -94,7 +103,15 @@ func (r *Repository) IndexErr() error {
 		done()
 		r.local.refused.CompareAndSwap(n, 0)
 	}
-	return r.local.index.Err()
+	return nil
+}
+
+// cacheError describes a failed write to the cache directory. Other programs can fill its disk despite the reserve.
+func cacheError(what string, err error) error {
+	if hostfs.IsFull(err) {
+		err = fmt.Errorf("%w: %w: %w", blobstore.ErrUnavailable, ErrIndexSpace, err)
+	}
+	return fmt.Errorf("%s: %w", what, err)
 }
 
 // allocate returns ErrIndexSpace unless the cache has room for n more bytes. Call done when they are written.
@@ -138,7 +155,7 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 
 	tmp, err := os.CreateTemp(r.Cache, fetchPrefix)
 	if err != nil {
-		return fmt.Errorf("cache index segment: %w", err)
+		return cacheError("cache index segment", err)
 	}
 	defer os.Remove(tmp.Name()) // does nothing after the rename
 	defer tmp.Close()
@@ -152,10 +169,10 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 	}
 
 	if err := errors.Join(tmp.Sync(), tmp.Close()); err != nil {
-		return fmt.Errorf("cache index segment: %w", err)
+		return cacheError("cache index segment", err)
 	}
 	if err := os.Rename(tmp.Name(), path); err != nil {
-		return fmt.Errorf("cache index segment: %w", err)
+		return cacheError("cache index segment", err)
 	}
 	return nil
 }
@@ -173,7 +190,7 @@ func segmentError(key string, err error) error {
 	case errors.Is(err, blobstore.ErrDamaged):
 		return fmt.Errorf("%w: index segment %s: %w", ErrDamaged, key, err)
 	}
-	return fmt.Errorf("fetch index segment %s: %w", key, err)
+	return cacheError("fetch index segment "+key, err)
 }
 
 // Prune removes the local files of segments that are neither in keep nor in use, and temporary files left by an earlier

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
@@ -76,7 +75,7 @@ func (c *scrubber) listStore(ctx context.Context) error {
 			return c.Found(Finding{Kind: Unknown, Key: i.Key, Size: i.Size})
 		case o.Epoch > c.State.Index || c.open[o.Epoch] || segments[o] || o.Kind == 'g':
 			return nil
-		case c.list.Contains(strings.TrimPrefix(i.Key, prefix)):
+		case c.marked.has(i.Key):
 			return nil
 		case o.Kind == 'v' && c.roots[o.ID]:
 			c.recorded[o.ID] = append(c.recorded[o.ID], o.Epoch)

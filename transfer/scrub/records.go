@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/transfer/collect"
 	"loggia/transfer/repository"
 )
 
@@ -90,43 +88,4 @@ func (c *scrubber) statUnlistedRecord(ctx context.Context, root digest.Digest) e
 		c.recorded[root] = append(c.recorded[root], loc.Epoch)
 	}
 	return err
-}
-
-// List locates the deletion list of a pending garbage collection.
-type List struct {
-	Claim uint64
-	ID    digest.Digest
-	Keys  string // the list itself, separated by spaces, if it is not in the store
-}
-
-func (l *List) read(ctx context.Context, r *repository.Repository) (collect.List, error) {
-	if l.Keys != "" {
-		return collect.NewList(strings.Fields(l.Keys)), nil
-	}
-	return collect.ReadList(ctx, r, l.Claim, l.ID)
-}
-
-// loadDeletionList reads the list of a pending garbage collection, if there is one. If the list is missing or corrupt,
-// it reports that, and listStore then reports the list's keys as orphaned.
-func (c *scrubber) loadDeletionList(ctx context.Context) error {
-	if c.List == nil {
-		return nil
-	}
-	list, err := c.List.read(ctx, c.Repository)
-	if err == nil {
-		c.list = list
-		return nil
-	}
-	f := Finding{
-		Kind:   Damaged,
-		Key:    c.Repository.Keys.Condemned(c.List.Claim, c.List.ID),
-		Detail: "needed by a pending garbage collection: " + err.Error(),
-	}
-	switch {
-	case errors.Is(err, blobstore.ErrNotFound):
-		f.Kind = Lost
-	case !errors.Is(err, collect.ErrList) && !errors.Is(err, blobstore.ErrDamaged):
-		return err
-	}
-	return c.Found(f)
 }

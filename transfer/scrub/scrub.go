@@ -129,7 +129,7 @@ type scrubber struct {
 	roots    map[digest.Digest]bool
 	named    map[content]bool           // contents of the complete disks
 	recorded map[digest.Digest][]uint64 // epochs of each root's version records, ascending
-	list     collect.List
+	marked   Marked
 	open     map[uint64]bool
 	progress Progress
 	unneeded int64 // listed packs without flagNeeded
@@ -149,6 +149,9 @@ func (c *scrubber) run(ctx context.Context) error {
 	c.view = view.Avoiding(func(p index.Pack) bool { return c.knownDamaged(p.ID) }) // read trees from intact packs if possible
 
 	if err := c.countPacks(ctx); err != nil {
+		return err
+	}
+	if err := c.entries(ctx); err != nil {
 		return err
 	}
 

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/transfer/collect"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -21,10 +19,10 @@ type Stock struct {
 	// Unknown lists the readable segments that are not in the cluster state. They may list packs that no longer exist.
 	Unknown []repository.SegmentRef
 
-	repository   *repository.Repository
-	deletionList collect.List
-	packs        *idset.Set             // existing packs: their sizes, and whether an index lists them
-	known        map[digest.Digest]bool // segments in the cluster state, and whether they exist
+	repository *repository.Repository
+	marked     Marked
+	packs      *idset.Set             // existing packs: their sizes, and whether an index lists them
+	known      map[digest.Digest]bool // segments in the cluster state, and whether they exist
 }
 
 // A value in Stock.packs is the pack's size, shifted left by stockLength, plus stockListed once Has or New has seen the pack.
@@ -55,7 +53,7 @@ func (s *Stock) Close() error { return s.packs.Close() }
 
 // Has reports whether an indexed pack exists with the expected size and is not marked for deletion.
 func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
-	if keys := s.repository.Keys; s.deletionList.Contains(strings.TrimPrefix(keys.Pack(p.Kind, p.Epoch, p.ID), keys.Prefix())) {
+	if s.marked.has(s.repository.Keys.Pack(p.Kind, p.Epoch, p.ID)) {
 		return false, nil
 	}
 	v, ok, err := s.packs.Get(packKey(p))
@@ -101,18 +99,15 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 		s.known[ref.ID] = false
 	}
 
-	if o.List != nil {
-		var err error
-		s.deletionList, err = o.List.read(ctx, o.Repository)
-		if err != nil && !errors.Is(err, collect.ErrList) { // the keys of an unusable list are never swept
-			return err
-		}
+	var err error
+	if s.marked, err = o.List.Read(ctx, o.Repository); err != nil {
+		return err
 	}
 
 	prefix := o.Repository.Keys.Prefix()
-	err := o.Repository.Store.List(ctx, prefix, "", func(i blobstore.Info) error {
+	err = o.Repository.Store.List(ctx, prefix, "", func(i blobstore.Info) error {
 		at, err := o.Repository.Keys.Parse(i.Key)
-		if err != nil || at.Epoch > o.State.Index || s.deletionList.Contains(strings.TrimPrefix(i.Key, prefix)) {
+		if err != nil || at.Epoch > o.State.Index || s.marked.has(i.Key) {
 			return nil
 		}
 		switch at.Kind {
@@ -121,7 +116,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 		case 'i':
 			if _, ok := s.known[at.ID]; ok {
 				s.known[at.ID] = true
-			} else {
+			} else if !s.marked.MayHave(i.Key) {
 				s.Unknown = append(s.Unknown, repository.SegmentRef{Epoch: at.Epoch, ID: at.ID, Size: i.Size})
 			}
 		}

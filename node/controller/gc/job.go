@@ -114,6 +114,8 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 		return nil, err
 	case errors.Is(err, gallery.ErrStaleClaim), errors.Is(err, gallery.ErrNotAllowed), transient(err):
 		return nil, err
+	case j.o.Repos.LeavesToSubstitute(j.key.Store, err):
+		return nil, err
 	}
 
 	j.fill(report, counted)

@@ -97,6 +97,9 @@ func (j *job) run(ctx context.Context) {
 	if disk == nil {
 		return
 	}
+	if j.row.Claim == nil && j.l.o.Repos.SubstituteForDisk(ctx, j.row.Repository(), disk.Data) != "" {
+		return
+	}
 
 	sources := j.l.o.Sources.Of(v, disk, j.row.Key)
 	if len(sources) == 0 {
@@ -153,7 +156,7 @@ func (j *job) run(ctx context.Context) {
 	case errors.Is(err, gallery.ErrStaleRepository), errors.Is(context.Cause(ctx), errMoved):
 		log.Info("repository changed during replication; rechecking")
 		j.release()
-	case errors.Is(err, errTightSpace):
+	case errors.Is(err, errTightSpace), j.l.o.Repos.LeavesToSubstitute(j.row.Store, err):
 		log.Info("replication suspended", "why", err)
 		j.release()
 	case ctx.Err() != nil:

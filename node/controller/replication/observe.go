@@ -10,6 +10,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/waitmeter"
+	"loggia/node/controller/schedule"
 	"loggia/node/links"
 	"loggia/node/status"
 )
@@ -103,6 +104,7 @@ func (l *Loop) limitsAllLinks(limit *gallery.Limit) bool {
 // targetState is what the replicas of one repository have in common.
 type targetState struct {
 	storeDown   bool
+	substituted bool // see stores.RepositoryCache.Substitute
 	fencedUntil time.Time
 }
 
@@ -112,6 +114,7 @@ func (o *observer) target(row *gallery.Replica) targetState {
 		return t
 	}
 	t.fencedUntil = o.v.Repository(row.Repository()).FencedUntil
+	t.substituted = o.o.Repos.Substitute(row.Store) != ""
 	t.storeDown = o.o.Repos.Down(row.Store) != nil
 	if store := o.v.Store(row.Store); store != nil && store.State == gallery.StoreOK && o.o.Repos.Unwritable(row.Store) {
 		t.storeDown = true // another node can write to it
@@ -252,6 +255,10 @@ func (o *observer) isDue(row *gallery.Replica, h *history) bool {
 	// During the fence of a garbage collection, a job would only repeat a completion that is rejected.
 	if until := o.target(row).fencedUntil; until.After(o.now) {
 		earliest(&o.next, until)
+		return false
+	}
+	if row.Claim == nil && o.target(row).substituted {
+		earliest(&o.next, o.now.Add(schedule.SubstitutePoll))
 		return false
 	}
 

@@ -132,7 +132,7 @@ func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target 
 }
 
 // Holders returns every source that has, or once had, a complete replica of the disk, nearest first. That includes kept
-// copies.
+// copies. If but is zero, no replica is at fault, so the region's other nodes may read what this one cannot.
 func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) (out []replicate.Source) {
 	rows := slices.DeleteFunc(v.ReplicasOfDisk(disk.ID), func(r *gallery.Replica) bool {
 		return !r.Whole() && !r.Remains() || r.Key == but
@@ -148,9 +148,12 @@ func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaK
 	}
 	var regions []gallery.RegionName
 	for _, r := range rows {
-		if r.Key.Region == f.Region && f.Repos.Has(r.Store) && f.Repos.Down(r.Store) == nil {
+		local := r.Key.Region == f.Region && f.Repos.Has(r.Store) && f.Repos.Down(r.Store) == nil
+		ownFault := but == gallery.ReplicaKey{}
+		if local && !(ownFault && f.Repos.Loading(r.Repository())) {
 			out = append(out, f.local(v, r))
-		} else {
+		}
+		if !local || ownFault {
 			regions = append(regions, r.Key.Region)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"loggia/fsm/state"
@@ -19,6 +20,8 @@ var ErrLater = errors.New("not yet")
 // Stores says which stores this node can reach. *stores.RepositoryCache implements it.
 type Stores interface {
 	Has(gallery.StoreID) bool
+	// Substitute returns the node to which this one leaves the work on a store for now, or "".
+	Substitute(gallery.StoreID) gallery.NodeID
 }
 
 type Options struct {
@@ -96,10 +99,14 @@ func (l *Loop) runJob(ctx context.Context, k gallery.RepositoryKey) {
 // idle is how long the loop sleeps if nothing is due and nothing changes.
 const idle = time.Minute
 
+// SubstitutePoll is how often a node checks whether due work is still left to another. The cluster state does not tell.
+const SubstitutePoll = 5 * time.Second
+
 // next returns the repository that is due first, and when.
 func (l *Loop) next(v *state.View) (gallery.RepositoryKey, time.Time) {
 	var best gallery.RepositoryKey
 	at := l.o.Clock.Now().Add(idle)
+	nextPoll := l.o.Clock.Now().Add(SubstitutePoll)
 	cluster := v.Cluster()
 	if cluster == nil || cluster.Version < l.o.Since {
 		return best, at
@@ -108,11 +115,15 @@ func (l *Loop) next(v *state.View) (gallery.RepositoryKey, time.Time) {
 		if !l.o.Stores.Has(s.ID) {
 			continue
 		}
+		substituted := sync.OnceValue(func() bool { return l.o.Stores.Substitute(s.ID) != "" })
 		begun := Beginnings(v, s.ID)
 		for _, k := range v.RepositoryKeys(s.ID) {
 			due, ok := l.o.Due(v.Repository(k), begun[k], cluster)
 			if p := l.wait[k]; p.until.After(due) {
 				due = p.until
+			}
+			if ok && due.Before(nextPoll) && substituted() {
+				due = nextPoll
 			}
 			if ok && due.Before(at) {
 				best = k

@@ -68,3 +68,5 @@ func TestPokeBypassesThrottle(t *testing.T) {
 type stores func() bool
 
 func (f stores) Has(gallery.StoreID) bool { return f() }
+
+func (stores) Substitute(gallery.StoreID) gallery.NodeID { return "" }

@@ -13,6 +13,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/controller/gc"
 	"loggia/node/data/repair"
+	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
@@ -150,21 +151,13 @@ func (j *job) scrub(ctx context.Context) error {
 	return scrub.Run(ctx, scrub.Options{
 		Repository: j.repo,
 		State:      gc.State(v, j.key),
-		List:       condemned(v.Repository(j.key)),
+		List:       stores.DeletionList(v.Repository(j.key)),
 		TempDir:    j.o.TempDir,
 		Quick:      j.quick,
 		Part:       j.part,
 		Progress:   j.progress,
 		Found:      func(f scrub.Finding) error { return j.found(ctx, v, f) },
 	})
-}
-
-// condemned returns the pending deletion list, or nil.
-func condemned(r *gallery.Repository) *scrub.List {
-	if r.Condemned == nil {
-		return nil
-	}
-	return &scrub.List{Claim: r.Condemned.Claim, ID: r.Condemned.List, Keys: r.Condemned.Keys}
 }
 
 // found records and emits a finding. The scrub works on an old state, so it first rules out changes by garbage

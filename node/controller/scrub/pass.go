@@ -305,6 +305,9 @@ func (t *pass) interrupt(why error) error {
 
 // end logs and commits the result of the pass.
 func (t *pass) end(ctx context.Context, failed error) error {
+	if t.o.Repos.LeavesToSubstitute(t.key.Store, failed) {
+		return t.interrupt(failed)
+	}
 	r := t.report(failed)
 	if failed == nil {
 		r.Message = t.whyDamageRemains(noSource)

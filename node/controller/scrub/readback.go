@@ -3,6 +3,7 @@ package scrub
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"loggia/fsm/command"
@@ -49,10 +50,10 @@ func (b *readBacks) step(ctx context.Context, v *state.View) time.Duration {
 		if r == nil || r.Key.Region != b.o.Region {
 			continue
 		}
-		if nodes := v.Store(r.Store).Nodes; len(nodes) > 0 && nodes[0] != b.o.Self {
+		wait = readBackRetry
+		if !b.isReader(v.Store(r.Store)) {
 			continue
 		}
-		wait = readBackRetry
 		if err := b.readBack(ctx, r, v.Disk(disk), since); err != nil && ctx.Err() == nil {
 			b.o.Log.Warn("could not read a replica back, so removed copies of it stay; retrying", "replica", r.Key, "error", err)
 		}
@@ -61,6 +62,15 @@ func (b *readBacks) step(ctx context.Context, v *state.View) time.Duration {
 		b.forget()
 	}
 	return wait
+}
+
+// isReader reports whether this node is the first of a store's nodes that is able to read its replicas back.
+func (b *readBacks) isReader(s *gallery.Store) bool {
+	at := slices.Index(s.Nodes, b.o.Self)
+	if at < 0 {
+		return len(s.Nodes) == 0 // older cluster versions do not record them
+	}
+	return !slices.ContainsFunc(s.Nodes[:at], b.o.Repos.CanSubstitute) && b.o.Repos.Substitute(s.ID) == ""
 }
 
 // readBack reports the replica as read or as damaged.

@@ -171,3 +171,22 @@ func TestReindexAfterMissingSegments(t *testing.T) {
 		}
 	}
 }
+
+// The list may name any pack outside the index, so only those that a disk needs return to it.
+func TestReindexWithAnUnreadableList(t *testing.T) {
+	for _, needed := range []bool{false, true} {
+		r := newHarness(t)
+		r.publish(1, servetest.Solid(servetest.Random(t), 128<<10), false)
+		key := r.keys("p/")[0]
+		if !needed {
+			r.Remove(1)
+		}
+		r.forget(r.Row().Segments[0])
+		r.drop(r.condemn())
+		r.Do(&command.RepositoryDoubt{Repository: r.Key})
+		found, _, err := r.check(r.checker(1), v1.CheckRequest{Quick: true})
+		if err != nil || r.Row().Unsure || r.listed(key) != needed {
+			t.Errorf("needed: %v, indexed: %v; found %v, %v", needed, r.listed(key), found, err)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"loggia/blobstore/reserve"
 	"loggia/node/controller/gc"
 	"loggia/node/data/repair"
+	"loggia/node/data/stores"
 	"loggia/transfer/scrub"
 )
 
@@ -23,7 +24,6 @@ func (j *job) repairer(claim uint64) *repair.Repairer {
 		Claim:      claim,
 		State:      j.o.State,
 		Reports:    j.o.Reports,
-		Repos:      j.o.Repos,
 		Sources:    j.o.Sources,
 		Pool:       j.o.Pool,
 		Encoder:    j.o.Encoder,
@@ -80,7 +80,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	stock, err := scrub.TakeStock(ctx, scrub.Options{
 		Repository: j.repo,
 		State:      gc.State(v, j.key),
-		List:       condemned(v.Repository(j.key)),
+		List:       stores.DeletionList(v.Repository(j.key)),
 		TempDir:    j.o.TempDir,
 	})
 	if err != nil {

@@ -35,7 +35,7 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 	candidates, err := s.candidates()
 	if err != nil {
 		if row := s.unserved(); row != nil {
-			if remote := s.withOtherNodes(ctx, row, read); !errors.Is(remote, errNoFallback) {
+			if remote := s.withOtherNodes(ctx, row, err, read); !errors.Is(remote, errNoFallback) {
 				return remote
 			}
 		}
@@ -51,7 +51,7 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 		}
 	}
 
-	if remote := s.withOtherNodes(ctx, row, read); !errors.Is(remote, errNoFallback) {
+	if remote := s.withOtherNodes(ctx, row, err, read); !errors.Is(remote, errNoFallback) {
 		return remote
 	}
 	loading := errors.Is(err, stores.ErrIndexLoading)
@@ -85,12 +85,13 @@ func isOutage(ctx context.Context, err error) bool {
 		(errors.Is(err, errStalled) || errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrForbidden))
 }
 
-func (s *replicaSet) withOtherNodes(ctx context.Context, row *gallery.Replica, read func(context.Context, *replica) error) error {
+func (s *replicaSet) withOtherNodes(ctx context.Context, row *gallery.Replica, cause error,
+	read func(context.Context, *replica) error) error {
 	failed := &s.reader.failedFallbacks
 	if _, recently := failed.Load(s.disk.ID); recently {
 		return errNoFallback
 	}
-	err := read(ctx, &replica{reader: s.reader, disk: s.disk, row: row, storeDown: true})
+	err := read(ctx, &replica{reader: s.reader, disk: s.disk, row: row, storeDown: true, indexFault: stores.IsIndexError(cause)})
 	if errors.Is(err, errNoFallback) {
 		failed.Store(s.disk.ID, true)
 		time.AfterFunc(fallbackPause, func() { failed.Delete(s.disk.ID) })

@@ -93,7 +93,7 @@ func (c *replica) startFetch(ctx context.Context, own claim, key *frame.Key) err
 		return keep(stored)
 	}
 	failed := c.row.Key
-	if v := r.o.State.View(); !r.o.Repos.Has(c.row.Store) && v.Readable(c.row) {
+	if v := r.o.State.View(); (c.indexFault || !r.o.Repos.Has(c.row.Store)) && v.Readable(c.row) {
 		failed = gallery.ReplicaKey{} // the region's other nodes can read it
 	}
 	sources := r.o.Fallbacks.Holders(r.o.State.View(), c.disk, failed)

@@ -26,6 +26,8 @@ type replica struct {
 
 	// storeDown means that view is nil because the store is unavailable, and not because anything is known to be damaged.
 	storeDown bool
+	// indexFault means that the store is unavailable only because of this node's copy of the index.
+	indexFault bool
 }
 
 func (c *replica) release() {

@@ -115,7 +115,10 @@ func (r *Repairer) mergeUnknown(
 	}
 	defer func() { err = errors.Join(err, v.Close()) }()
 	sound := map[index.Pack]bool{}
-	if err := v.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
+	if err := v.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
+		if !p.Matches(dir) {
+			return nil // indexPacks reads its directory if a disk needs it
+		}
 		is, err := stock.New(p)
 		if err != nil || !is {
 			return err

@@ -36,7 +36,6 @@ type Options struct {
 	Claim      uint64                 // the epoch of the repository's lease; only Assess works without one
 	State      raftclient.State
 	Reports    raftclient.Reporter
-	Repos      *stores.RepositoryCache
 	Sources    Sources
 	Pool       *buffer.Pool // packs
 	Encoder    frame.Compressor

@@ -36,11 +36,11 @@ func (r *Repairer) replace(ctx context.Context) (int, error) {
 // round is one attempt to obtain what the affected disks lack.
 type round struct {
 	*Repairer
-	row       *gallery.Repository // at the start
-	view      *repository.View
-	w         *repository.Writer // finds its own chunks, and those of intact packs
-	framer    repository.Framer
-	condemned func(key string) bool // whether an object is marked for deletion; may be nil
+	row    *gallery.Repository // at the start
+	view   *repository.View
+	w      *repository.Writer // finds its own chunks, and those of intact packs
+	framer repository.Framer
+	marked scrub.Marked
 
 	needed    *idset.Set        // what the index lacked, each as lacking or obtained
 	left      map[pack.Kind]int // how many of those are still lacking
@@ -64,7 +64,7 @@ func (r *Repairer) runRound(ctx context.Context, obtain func(*round) error) (fou
 
 	n := &round{Repairer: r, row: r.row(), needed: idset.New(r.o.TempDir, idsInMemory), left: map[pack.Kind]int{}}
 	defer func() { err = errors.Join(err, n.needed.Close()) }()
-	if n.condemned, err = r.o.Repos.Condemned(ctx, n.row); err != nil {
+	if n.marked, err = stores.DeletionList(n.row).Read(ctx, r.o.Repository); err != nil {
 		return 0, err
 	}
 	if n.view, err = r.o.Repository.Open(ctx, stores.Refs(n.row.Segments)); err != nil {
@@ -195,9 +195,15 @@ func (n *round) take(id chunk.ID, kind pack.Kind) (bool, error) {
 	return true, n.needed.Add(id, obtained)
 }
 
-// markedForDeletion reports whether garbage collection is about to delete a pack.
+// markedForDeletion reports whether garbage collection is about to delete a pack that a disk needs.
+//
+// A sweep that has not begun needs this repair's lease, and refuses a stored list that names an indexed pack. So an
+// unreadable list need not make the repair copy all that a lost segment has listed, which could fill the store.
 func (n *round) markedForDeletion(p index.Pack) bool {
-	return n.condemned != nil && n.condemned(n.o.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID))
+	if n.marked.Unreadable != nil && !n.row.Condemned.Sweeping {
+		return false
+	}
+	return n.marked.MayHave(n.o.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID))
 }
 
 // commit adds the writer's packs to the index.

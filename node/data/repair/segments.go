@@ -12,7 +12,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// rewrite removes the unreadable live segments. It replaces those that list a pack in drop, or exist only in the cache.
+// rewrite removes the unreadable live segments. It replaces those that list a pack in drop, exist only in the cache,
+// or have wrong entries.
 func (r *Repairer) rewrite(ctx context.Context, drop map[index.Pack]bool) error {
 	clean := map[repository.SegmentRef]bool{} // segments that list no pack in drop
 
@@ -59,12 +60,43 @@ func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool, cl
 		return false, err
 	}
 	defer w.Close()
+	if err := r.rebuildEntries(ctx, w, view, which); err != nil {
+		return false, err
+	}
 	add, remove, err := w.Rewrite(ctx, view, which, func(p index.Pack) bool { return !drop[p] })
 	if err != nil {
 		return false, err
 	}
 	remove = append(remove, unreadable[:min(len(unreadable), limit)]...)
 	return true, r.changeIndex(ctx, &command.RepositoryCompact{Add: stores.Segments(add), Remove: remove})
+}
+
+// rebuildEntries gives w the right entries for the packs that some segments describe wrongly. Rewrite prefers those. If a
+// pack's own directory is unreadable, its entry stays until the pack is replaced, because most of it still locates chunks.
+func (r *Repairer) rebuildEntries(ctx context.Context, w *repository.Writer, view *repository.View, segments []int) error {
+	for _, i := range segments {
+		wrong, err := view.WrongEntries(i)
+		if err != nil {
+			return err
+		}
+		for _, p := range wrong {
+			right, err := view.RebuildEntry(ctx, p)
+			if view.ObjectFault(ctx, err) {
+				continue
+			}
+			if err != nil {
+				return err
+			}
+			if right.Pack != p {
+				delete(r.damage.Packs, p) // it was the entry that had the wrong size
+			}
+			if err := w.AdoptPack(right.Pack, right.Directory); err != nil {
+				return err
+			}
+		}
+	}
+	_, err := w.Segment(ctx)
+	return err
 }
 
 // splitSegments returns the live segments that can be opened, and the ids of the missing or damaged ones.

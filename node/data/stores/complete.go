@@ -71,14 +71,18 @@ func (c *RepositoryCache) CheckRoom(state raftclient.State, k gallery.Repository
 		return err
 	}
 	r, err := c.Repository(k)
-	if err != nil {
+	if err == nil {
+		err = r.CheckIndexSpace(diskSize)
+	}
+	if !errors.Is(err, repository.ErrIndexSpace) {
 		return err
 	}
-	if err := r.CheckIndexSpace(diskSize); err != nil {
-		const message = "the node's index cache is full; an operator must free space on its disk, or change index_cache.path"
-		return &gallery.Error{Kind: gallery.ErrLimit, Message: message, Err: err}
+	kind := gallery.ErrLimit
+	if c.Substitute(k.Store) != "" {
+		kind = gallery.ErrUnavailable // the next attempt goes to that node
 	}
-	return nil
+	const message = "the node's index cache is full; an operator must free space on its disk, or change index_cache.path"
+	return &gallery.Error{Kind: kind, Message: message, Err: err}
 }
 
 // CheckSegments fails if a repository has no room for another segment.

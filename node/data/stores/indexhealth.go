@@ -117,7 +117,7 @@ func (h IndexHealth) ofCache() (out []v1.Problem) {
 	var detail string
 	if failed != nil {
 		detail = "cannot write to its index cache: " + failure.Detailed(failed)
-	} else if room, known := h.Repos.indexes.Room(h.Repos.o.Cache); known && used > 4*room {
+	} else if room, known := h.Repos.indexes.Room(h.Repos.o.Cache); known && (used > 4*room || room < minIndexRoom && h.Repos.SubstituteForAll() != "") {
 		detail = fmt.Sprintf("has %d MiB of segments in its index cache, and room for only %d MiB more", used>>20, room>>20)
 	}
 	if detail != "" {

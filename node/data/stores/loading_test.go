@@ -26,10 +26,13 @@ func TestReadersDoNotWaitForALargeIndex(t *testing.T) {
 		if waited := time.Since(began); waited != loadWait {
 			t.Errorf("3 readers have waited %v", waited)
 		}
+		if !r.IndexImpaired() || !r.Loading(r.row.Key) {
+			t.Error("the load does not count as a fault of the node")
+		}
 
 		r.AwaitIndex(t.Context(), r.row.Key)
 		l, err := r.OpenForReading(t.Context(), &r.row)
-		if err != nil || time.Since(began) != time.Minute {
+		if err != nil || r.Loading(r.row.Key) || time.Since(began) != time.Minute {
 			t.Fatalf("after %v: %v", time.Since(began), err)
 		}
 		l.Release()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 
 	"loggia/blobstore"
@@ -14,9 +13,9 @@ import (
 	"loggia/internal/feature"
 	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
-	"loggia/transfer/collect"
 	"loggia/transfer/frame"
 	"loggia/transfer/repository"
+	"loggia/transfer/scrub"
 )
 
 // reservedSpace stays free on the file system of the cache, which usually also holds the Raft log.
@@ -40,6 +39,8 @@ type CacheOptions struct {
 	SplitCommits bool
 	// State tells whether all nodes handle large segments. If it is nil, they do.
 	State raftclient.State
+	// Neighbors may take this node's work while its index cache is full or loading. It needs State, and may be nil.
+	Neighbors Neighbors
 }
 
 // collectors implements repository.Collectors.
@@ -203,10 +204,7 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 
 // Condemned returns a test for the keys that garbage collection has marked for deletion, or nil if there are none.
 // Writers must treat those objects as absent.
-//
-// If the list of keys is missing or damaged, or the collection has ended since row was read, every key counts as
-// marked. A writer then adopts nothing, and a scrub must test only keys that no live segment refers to. Condemned fails
-// only if the store does.
+// See scrub.Marked for an unreadable list. Condemned fails only if the store does.
 func (c *RepositoryCache) Condemned(ctx context.Context, row *gallery.Repository) (func(key string) bool, error) {
 	if row.Condemned == nil {
 		return nil, nil
@@ -215,18 +213,19 @@ func (c *RepositoryCache) Condemned(ctx context.Context, row *gallery.Repository
 	if err != nil {
 		return nil, err
 	}
-	list := collect.NewList(strings.Fields(row.Condemned.Keys))
-	if !row.Condemned.Inline() {
-		list, err = collect.ReadList(ctx, r, row.Condemned.Claim, row.Condemned.List)
-	}
-	if errors.Is(err, collect.ErrList) {
-		return func(string) bool { return true }, nil
-	}
+	marked, err := DeletionList(row).Read(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	prefix := r.Keys.Prefix()
-	return func(key string) bool { return list.Contains(strings.TrimPrefix(key, prefix)) }, nil
+	return marked.MayHave, nil
+}
+
+// DeletionList returns the pending deletion list of a repository, or nil.
+func DeletionList(row *gallery.Repository) *scrub.List {
+	if row.Condemned == nil {
+		return nil
+	}
+	return &scrub.List{Claim: row.Condemned.Claim, ID: row.Condemned.List, Keys: row.Condemned.Keys}
 }
 
 // Close closes all views. Every lease must have been released.

@@ -164,7 +164,7 @@ func (s *skeleton) addFrame(number int64) (pack.Frame, error) {
 }
 
 func (s *skeleton) endDataPack() error {
-	p := index.Pack{Kind: pack.Data, Epoch: s.epoch, ID: s.newID(), Size: s.data.Size()}
+	p := index.Pack{Kind: pack.Data, Epoch: s.epoch, ID: s.data.ID(), Size: s.data.Size()}
 	f, err := os.Create(s.path(s.keys.Pack(p.Kind, p.Epoch, p.ID)))
 	if err != nil {
 		return err

@@ -203,6 +203,7 @@ type Here struct{}
 
 func (Here) ToLeader(h http.Handler) http.Handler         { return h }
 func (Here) ToOutgoingLeader(h http.Handler) http.Handler { return h }
+func (Here) ToNewHolder(h http.Handler) http.Handler      { return h }
 func (Here) ToRegion(h http.Handler) http.Handler         { return h }
 func (Here) ToHolder(h http.Handler) http.Handler         { return h }
 func (Here) FindHolder(h http.Handler) http.Handler       { return h }

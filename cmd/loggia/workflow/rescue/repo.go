@@ -230,7 +230,19 @@ func (r *repo) walkSegment(ctx context.Context, ref repository.SegmentRef, add a
 	view, err := reader.Open(ctx, []repository.SegmentRef{ref})
 	if err == nil {
 		defer view.Close()
-		err = view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error { return add(p, dir) })
+		err = view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
+			if p.Matches(dir) {
+				return add(p, dir)
+			}
+			right, err := reader.RebuildEntry(ctx, p)
+			if err == nil {
+				return add(right.Pack, right.Directory)
+			}
+			if reader.ObjectFault(ctx, err) || r.noteDenial(ctx, err) {
+				return add(p, dir) // most of a wrong entry still locates chunks
+			}
+			return err
+		})
 	}
 	invalid := errors.Is(err, index.ErrDamaged) || errors.Is(err, index.ErrVersion) || errors.Is(err, index.ErrLimit)
 	if invalid || reader.ObjectFault(ctx, err) || reader.ObjectDenied(ctx, err) {

@@ -15,7 +15,9 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/data/catalog"
+	"loggia/testing/harness/badindex"
 	"loggia/testing/harness/faults"
+	"loggia/transfer/pack"
 	"loggia/transfer/pull"
 	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
@@ -286,6 +288,20 @@ func TestEachChunkComesFromAnIntactCopy(t *testing.T) {
 				t.Errorf("got %d bytes, %v; want %v", len(got), err, c.want)
 			}
 		})
+	}
+}
+
+func TestWrongIndexEntryIsRebuiltFromItsPack(t *testing.T) {
+	content := servetest.Solid(servetest.Random(t), 128<<10)
+	for name, change := range badindex.Changes {
+		for _, kind := range []pack.Kind{pack.Data, pack.Nodes} {
+			s := newSite(t, "west")
+			root := s.region.Publish(content, servetest.Params()).Root
+			badindex.Replace(t, s.region.Repo, s.region.Live[0], kind, change)
+			if got, err := readDisk(t, open(t, s), root); err != nil || !bytes.Equal(got, content) {
+				t.Errorf("%s of a pack of kind %c: got %d bytes, %v", name, kind, len(got), err)
+			}
+		}
 	}
 }
 
