@@ -137,6 +137,22 @@ func (c *Cache) Get(refs []Ref) ([][]byte, error) {
 	return chunks, errors.Join(failures...)
 }
 
+// Load is Get for one chunk of which only the greatest possible length is known.
+func (c *Cache) Load(id digest.Digest, maxLength int64) ([]byte, error) {
+	info, err := os.Stat(c.path(id))
+	if err != nil {
+		return nil, ignoreMissing(err)
+	}
+	chunks, err := c.Get([]Ref{{ID: id, Length: int(min(info.Size(), maxLength))}})
+	return chunks[0], err
+}
+
+// Touch records a use of a chunk, and reports whether it is present.
+func (c *Cache) Touch(id digest.Digest) bool {
+	now := time.Now()
+	return os.Chtimes(c.path(id), now, now) == nil
+}
+
 // read returns a chunk's unverified bytes, and records its use.
 func (c *Cache) read(ref Ref) ([]byte, error) {
 	f, err := os.Open(c.path(ref.name()))

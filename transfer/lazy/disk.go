@@ -56,6 +56,9 @@ type Disk struct {
 	log     *slog.Logger
 
 	cacheSize     int64
+	wasWarm       bool         // the cache had content when the disk was opened
+	leafUses      sync.Map     // by span: the minute in which the cache last learned of a use of its leaf
+	alwaysWhole   bool         // every Open gets all leaves, so they need no cache
 	cacheFailures atomic.Int64 // failed writes to the cache
 	recording     recording
 	misses        misses
@@ -127,6 +130,8 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 		d.leaves.close()
 		return nil, err
 	}
+	d.wasWarm = d.cache.Used() > 0
+	d.alwaysWhole = d.outline.root.Chunks <= smallDiskChunks && d.hasLeaves(d.outline.spans)
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return d, nil
 }

@@ -121,16 +121,21 @@ func (d *Disk) receive(stored []byte, refs []chunk.Ref) error {
 		}
 	}
 	d.mu.Unlock()
-	if err := d.cache.Put(d.ctx, delivered); err != nil && d.ctx.Err() == nil {
-		d.cacheFailures.Add(1)
-		d.writeWarning.Do(func() { d.log.Warn("cannot write to the cache; reads continue from the cluster", "error", err) })
-	}
+	d.store(delivered)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, c := range delivered {
 		delete(d.inFlight, c.ID)
 	}
 	return nil
+}
+
+// store writes to the cache. A failure does not concern the readers.
+func (d *Disk) store(chunks []chunkcache.Chunk) {
+	if err := d.cache.Put(d.ctx, chunks); err != nil && d.ctx.Err() == nil {
+		d.cacheFailures.Add(1)
+		d.writeWarning.Do(func() { d.log.Warn("cannot write to the cache; reads continue from the cluster", "error", err) })
+	}
 }
 
 func (d *Disk) verify(stored []byte, refs []chunk.Ref) ([]chunkcache.Chunk, error) {

@@ -60,11 +60,19 @@ func (d *Disk) Fill(ctx context.Context) error {
 	return cmp.Or(group.Wait(), err, ctx.Err())
 }
 
-func (d *Disk) fill(ctx context.Context, batch []extent) error {
+// yieldToReads waits until no read has missed the cache for fillPause.
+func (d *Disk) yieldToReads(ctx context.Context) error {
 	for time.Since(*d.lastMiss.Load()) < fillPause {
 		if err := backoff.Sleep(ctx, fillPause); err != nil {
 			return err
 		}
+	}
+	return ctx.Err()
+}
+
+func (d *Disk) fill(ctx context.Context, batch []extent) error {
+	if err := d.yieldToReads(ctx); err != nil {
+		return err
 	}
 	var missing []extent
 	for some := range slices.Chunk(batch, cacheBatch) {

@@ -35,10 +35,11 @@ func within(s span, extents []extent, start, end int64) chunkRun {
 // localChunks returns the chunks that overlap [start, end). It reports false if that needs a leaf from the source.
 func (d *Disk) localChunks(start, end int64) (runs []chunkRun, ok bool) {
 	for _, s := range d.outline.overlapping(start, end) {
-		extents, err := d.leaves.extents(d.outline.root, s)
+		extents, err := d.localExtents(s)
 		if err != nil {
 			return nil, false
 		}
+		d.noteLeafUse(s)
 		runs = append(runs, within(s, extents, start, end))
 	}
 	return runs, true
@@ -61,7 +62,7 @@ func (d *Disk) chunks(ctx context.Context, start, end int64) (runs []chunkRun, _
 // that the caller needs next.
 func (d *Disk) extentsOf(ctx context.Context, s span, next []span) ([]extent, error) {
 	for requested := false; ; {
-		extents, err := d.leaves.extents(d.outline.root, s)
+		extents, err := d.localExtents(s)
 		switch {
 		case err == nil:
 			return extents, nil
@@ -112,11 +113,12 @@ func (d *Disk) requestLeaves(s span, next []span) (*leafRequest, bool) {
 	d.fetches.Go(func() {
 		request.err = d.fetchLeaves(wanted)
 		d.mu.Lock()
-		defer d.mu.Unlock()
 		for _, s := range wanted {
 			delete(d.leafRequests, s.Span)
 		}
 		close(request.done)
+		d.mu.Unlock()
+		d.cacheLeaves(wanted...)
 	})
 	return request, true
 }
@@ -124,7 +126,8 @@ func (d *Disk) requestLeaves(s span, next []span) (*leafRequest, bool) {
 func (d *Disk) fetchLeaves(wanted []span) error {
 	d.leafSlots <- struct{}{}
 	defer func() { <-d.leafSlots }()
-	if d.hasLeaves(wanted) { // a whole manifest has arrived meanwhile
+	wanted = slices.DeleteFunc(slices.Clone(wanted), d.loadLeaf)
+	if len(wanted) == 0 { // they were cached, or a whole manifest has arrived meanwhile
 		return nil
 	}
 	numbers := make([]int64, len(wanted))

@@ -191,6 +191,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 		if o.fill {
 			fillCache(ctx, disk, log)
 		}
+		fillManifest(ctx, disk, log)
 	})
 
 	nbd.Serve(ctx, listener, disk, log)
@@ -238,6 +239,22 @@ func fillCache(ctx context.Context, disk *lazy.Disk, log *slog.Logger) {
 		}
 	}
 }
+
+// fillManifest retries until the cluster refuses the version.
+func fillManifest(ctx context.Context, disk *lazy.Disk, log *slog.Logger) {
+	for {
+		err := disk.FillManifest(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		log.Warn("cannot fetch the rest of the manifest; some cached data may need the cluster", "error", err)
+		if !errors.Is(err, errNoData) || backoff.Sleep(ctx, fillRetry) != nil {
+			return
+		}
+	}
+}
+
+var errNoData = errors.New("no data from the cluster")
 
 // retryingSource is a pull.Source and a lazy.PartSource that retries fetches during an outage, or until an expired token
 // is replaced. A guest recovers from a stall, but rarely from an I/O error.
@@ -298,7 +315,7 @@ func (s *retryingSource) retry(ctx context.Context, fetch func(context.Context) 
 			s.warning.Do(func() { s.log.Warn("fetch failed; retrying", "error", err) })
 		}
 		if backoff.Sleep(ctx, time.Second) != nil {
-			return fmt.Errorf("no data from the cluster within --timeout %s: %w", s.timeout, err)
+			return fmt.Errorf("%w within --timeout %s: %w", errNoData, s.timeout, err)
 		}
 	}
 }
