@@ -120,9 +120,19 @@ func TestNewSiteGetsTheVersionsThatMatter(t *testing.T) {
 		}
 	}
 
-	wantAdded("1.0.5 1.0.6", "g/i", "--dry-run", "--newest", "2")
+	wantAdded("1.0.5 1.0.6 2.0.0", "g/i", "--dry-run", "--newest", "2")
 	wantAdded("1.0.0", "g/tests", "--dry-run", "--newest", "2")
-	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6", "g/i", "--dry-run", "--newest", "3")
+	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run", "--newest", "3")
+	// A removal undoes an addition, also if it runs twice, and leaves what the region had before.
+	c.ok(t, "version", "update", "g/i/1.0.2", "--regions", "a,b")
+	for _, selection := range []string{"--newest=3", "--released"} {
+		c.ok(t, "replicate", "g/i", "--add-region", "b", selection)
+		for range 2 {
+			c.ok(t, "replicate", "g/i", "--remove-region", "b", "--allow-removal", selection)
+		}
+		wantAdded("1.0.1 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")
+	}
+	c.ok(t, "replicate", "g/i", "--remove-region", "b", "--allow-removal")
 	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6", "g/i", "--dry-run", "--released")
 	wantAdded("1.0.1 1.0.2 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")
 	c.ok(t, "retention", "set", "g/i", "--keep", "1")

@@ -21,7 +21,7 @@ type Request struct {
 	Target  v1.TargetRegion // with a canonical name; settings that it omits are kept
 	Remove  bool
 
-	Newest   int  // the newest versions of each definition, as retention counts them
+	Newest   int  // the highest versions of each definition, and the highest that can be latest
 	Released bool // the versions that latest, channels, rollouts and pins need
 
 	AllowRemoval bool
@@ -56,10 +56,10 @@ type Change struct {
 func (c *Change) pending() bool { return c.Action == Add || c.Action == Update || c.Action == Remove }
 
 func (c *Change) refuse(err error) {
-	c.Action = Refused
-	if c.need != "" && !c.released {
+	if c.need != "" && !c.released && c.Action != Remove {
 		err = fmt.Errorf("%w; the region needs it (%s)", err, c.need)
 	}
+	c.Action = Refused
 	c.Note = err.Error()
 	c.err = err
 }

@@ -1,6 +1,7 @@
 package retarget
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -37,9 +38,6 @@ func (p *Plan) selectVersions(ctx context.Context, image v1.Image, versions []v1
 			higher++
 		}
 	}
-	if r.Remove { // a removal takes only what its flags name literally
-		return plain, nil
-	}
 
 	needs, err := p.cl.VersionNeeds(ctx, r.Gallery, image.Name, p.Region)
 	switch {
@@ -48,6 +46,9 @@ func (p *Plan) selectVersions(ctx context.Context, image v1.Image, versions []v1
 		return plain, nil
 	case err != nil:
 		return nil, err
+	}
+	if r.Remove && r.Released {
+		r.dropOwnNeeds(needs.Value, versions, channels.Value)
 	}
 	return r.selectNeeded(all, plain, needs.Value), nil
 }
@@ -63,7 +64,7 @@ func (p *Plan) warnPlainSelection(cause error) {
 	})
 }
 
-// selectNeeded selects by the cluster's evaluation. It lists the other versions of plain as skipped, with the reason.
+// selectNeeded adds to plain what the cluster's evaluation selects. A removal selects the same, so it undoes an addition.
 func (r Request) selectNeeded(all, plain []*Change, evaluation []v1.VersionNeed) (selected []*Change) {
 	needs := map[string]v1.VersionNeed{}
 	for _, n := range evaluation {
@@ -74,21 +75,20 @@ func (r Request) selectNeeded(all, plain []*Change, evaluation []v1.VersionNeed)
 		n := needs[c.Version.Name]
 		wanted[n.Version] = r.selectsAll() || n.Rank > 0 && n.Rank <= r.Newest || r.Released && (c.released || n.Needed != "")
 	}
-	addRollbackTargets(wanted, evaluation)
-
 	named := map[*Change]bool{}
 	for _, c := range plain {
 		named[c] = true
+		wanted[c.Version.Name] = true
 	}
+	addRollbackTargets(wanted, evaluation)
+
 	for _, c := range all {
 		n, exists := needs[c.Version.Name]
 		c.need = n.Needed
 		switch {
-		case !exists || !wanted[n.Version] && !named[c]:
+		case !exists || !wanted[n.Version]:
 			continue
-		case !wanted[n.Version]:
-			c.skip = "it is excluded from latest, so --newest does not count it"
-		case n.Removed != "":
+		case n.Removed != "" && !r.Remove:
 			c.skip = "retention would remove it: " + n.Removed
 		case !named[c]:
 			c.Note = n.Needed
@@ -96,6 +96,49 @@ func (r Request) selectNeeded(all, plain []*Change, evaluation []v1.VersionNeed)
 		selected = append(selected, c)
 	}
 	return selected
+}
+
+// dropOwnNeeds clears the needs that only the aliases of the request's region have; see isReleased.
+func (r Request) dropOwnNeeds(needs []v1.VersionNeed, versions []v1.Version, channels []v1.Channel) {
+	own, others := map[string]bool{}, map[string]bool{}
+	add := func(region, version string) {
+		if region == r.Target.Name {
+			own[version] = true
+		} else {
+			others[version] = true
+		}
+	}
+	for i, v := range versions {
+		for _, region := range v.LatestIn {
+			add(region, v.Name)
+			add(region, nextLatest(versions[i+1:], region))
+		}
+	}
+	for _, c := range channels {
+		for _, at := range c.Regions {
+			add(at.Name, at.Version)
+			add(at.Name, at.Pending)
+			add(at.Name, at.Previous)
+		}
+	}
+	for i, n := range needs {
+		if own[n.Version] && !others[n.Version] {
+			needs[i].Needed = ""
+		}
+	}
+}
+
+// nextLatest returns the first of the versions that can be latest in a region, or "".
+func nextLatest(versions []v1.Version, region string) string {
+	for _, v := range versions {
+		included := func(t v1.TargetRegion) bool {
+			return t.Name == region && !*cmp.Or(t.ExcludeFromLatest, &v.ExcludeFromLatest)
+		}
+		if v.Revocation == nil && len(v.Imports) == 0 && slices.ContainsFunc(v.TargetRegions, included) {
+			return v.Name
+		}
+	}
+	return ""
 }
 
 // addRollbackTargets adds the versions to which channels would roll back from the wanted ones. A region that serves a
