@@ -108,7 +108,7 @@ type ImageVersion struct {
 	// does not delete it again. Only apply sets it.
 	Restored uint64 `cbor:"46,keyasint,omitempty" since:"17"`
 
-	// ImportedFile is set if all disks were imported from one file with a checksum. Only apply sets it.
+	// ImportedFile is set if all disks were imported from one file with a checksum, or compared with one. It is set once.
 	ImportedFile ImportedFile `cbor:"47,keyasint,omitzero" since:"18"`
 }
 

@@ -120,6 +120,7 @@ func (h *handler) updateVersion(r *request, a artifact, w resource.Write, e edit
 		}
 		return err
 	}
+	w.Replaces = r.URL.Query().Get("replacesImport") // Azure has no such parameter
 	ctx := r.Context()
 	if h.sourceReplaced(r, a) {
 		w.Operation.Warning, ctx = sourceReplacedWarning, audit.WithNote(ctx, sourceReplacedWarning)

@@ -93,6 +93,7 @@ func patchVersion(v *gallery.ImageVersion, p v1.VersionPatch) error {
 	assign(&v.Safety.AllowDeletionOfReplicatedLocations, p.AllowDeletionOfReplicas)
 	assign(&v.Safety.BlockDeletionBeforeEndOfLife, p.BlockDeletionBeforeEOL)
 	assign(&v.Tags, p.Tags)
+	assign(&v.ImportedFile, (*gallery.ImportedFile)(p.ImportedFile))
 	return nil
 }
 

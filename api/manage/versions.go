@@ -82,6 +82,7 @@ func (h *Handler) PutVersion(r *http.Request, in v1.Version) (out v1.Version, er
 	write.UseDefaults = !in.IgnoreDefaults
 	write.MaybeCreateOnly = true
 	write.Revoked = in.CreateRevoked
+	write.Replaces = in.ReplacesImport
 	v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, write, with(replaceVersion, in))
 	return toVersion(v), err
 }
@@ -179,7 +180,8 @@ func toVersion(v resource.Version) v1.Version {
 		out.Disks = append(out.Disks, disk)
 	}
 	for _, i := range v.Imports {
-		out.Imports = append(out.Imports, v1.Import{LUN: i.LUN, Reason: string(i.Reason), Message: i.Message})
+		out.Imports = append(out.Imports,
+			v1.Import{LUN: i.LUN, Reason: string(i.Reason), Message: i.Message, Replaceable: v.Replaceable})
 	}
 
 	for _, t := range p.TargetRegions {

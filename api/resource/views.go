@@ -15,6 +15,7 @@ type Version struct {
 	Regions      []gallery.RegionStatus
 	Provisioning gallery.ProvisioningState
 	Quarantine   *gallery.Violation
+	Replaceable  bool // see Write.Replaces
 	Downloads    gallery.Downloads
 	Revocation   *gallery.Revocation
 	Aliases      []gallery.Alias // that resolve to the version

@@ -54,6 +54,9 @@ type Write struct {
 	// Revoked, if set, creates the version as revoked, with this text as the reason. The write fails if the version
 	// exists already and is not revoked.
 	Revoked string
+	// Replaces, if set, is the etag of a failed import. The write creates a version in its place, which keeps the
+	// settings that the change leaves empty.
+	Replaces string
 	// Purge makes the deletion of a version permanent, also under soft delete.
 	Purge bool
 	// OnlyEmpty makes the deletion of a resource group fail if the group contains a resource.

@@ -78,6 +78,9 @@ type Version struct {
 	IgnoreDefaults bool `json:"ignoreDefaults,omitempty"` // write-only: do not complete a new version from its image's defaults
 	// CreateRevoked is write-only: the reason for which a new version starts out revoked. It needs cluster version 16.
 	CreateRevoked string `json:"createRevoked,omitempty" omitted:"for a version that is not revoked"`
+	// ReplacesImport is write-only: the etag of a replaceable import. The version is created in its place, and keeps the
+	// settings that the request leaves empty.
+	ReplacesImport string `json:"replacesImport,omitempty"`
 
 	DownloadCount  int64     `json:"downloadCount,omitempty"` // read-only; up to 10 seconds behind
 	LastDownloaded time.Time `json:"lastDownloaded,omitzero"` // read-only
@@ -106,6 +109,8 @@ type VersionPatch struct {
 	Tags                    *map[string]string `json:"tags,omitempty"`
 	// AllowRemoval permits dropping completed replicas in this request only. It is not stored.
 	AllowRemoval bool `json:"allowRemoval,omitempty"`
+	// ImportedFile records a file that has the version's content, if it has recorded none. It needs cluster version 19.
+	ImportedFile *ImportedFile `json:"importedFile,omitempty"`
 }
 
 // Disk is one disk of a version. In a PUT, the field Disk is the id of an uploaded disk.
@@ -132,6 +137,8 @@ type Import struct {
 	AsIs     bool   `json:"asIs,omitempty"`           // do not unpack the file or check that it is a disk
 	Reason   string `json:"reason,omitempty"`         // why it failed; write the version again to retry
 	Message  string `json:"message,omitempty"`
+	// Replaceable is read-only: the import has failed, and the cluster accepts a version with replacesImport.
+	Replaceable bool `json:"replaceable,omitempty"`
 }
 
 // ImportedFile identifies the file that a version was imported from.

@@ -91,6 +91,8 @@ type VersionPut struct {
 	Restore bool `cbor:"9,keyasint,omitempty" since:"10"`
 	// Revoked is the reason for which a new version starts out revoked. A write to an existing version ignores it.
 	Revoked string `cbor:"10,keyasint,omitempty" since:"16"`
+	// Replaces is the etag of a failed import that the same entry first discards; see VersionDelete.FailedImport.
+	Replaces uint64 `cbor:"11,keyasint,omitempty" since:"19"`
 }
 
 // VersionDelete removes a version, and its disks and their replicas if nothing else uses them. It fails with

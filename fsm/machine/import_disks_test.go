@@ -76,3 +76,31 @@ func TestDiscardFailedImport(t *testing.T) {
 		t.Errorf("after an update, the version is imported from %+v", got)
 	}
 }
+
+func TestOneWriteReplacesAFailedImport(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
+	v := version(1, "", "a", "a")
+	source := gallery.Import{ID: importID(1), URI: "https://images.example/disk"}
+	v.Disks, v.Imports = nil, []gallery.DiskImport{{LUN: gallery.LUNOS, Import: source}}
+	r.do(&command.VersionPut{Version: v})
+	etag := r.m.View().Version(v.Ref).ETag
+	r.uploadOf(1, 1, gallery.ContentDisk, gallery.DomainOf(tenant))
+	v.Imports, v.Disks = nil, []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: r.m.View().Upload(upload(1)).Disk}}
+	replace := &command.VersionPut{Version: v, Replaces: etag}
+
+	r.refuse(gallery.ErrConflict, replace) // it is running
+	r.do(&command.VersionImportFailed{Ref: v.Ref, Import: importID(1), Reason: gallery.ReasonSourceInvalid})
+	r.refuse(gallery.ErrPrecondition, &command.VersionPut{Version: v, Replaces: etag + 1})
+	quota := gallery.Quota{Key: gallery.QuotaKey{Name: gallery.QuotaDiskSize}, Limit: 1}
+	r.do(&command.QuotaPut{Quota: quota})
+	r.refuse(gallery.ErrQuota, replace)
+	if row := r.m.View().Version(v.Ref); row == nil || !row.ImportFailed() {
+		t.Fatalf("after a refusal: %+v", row)
+	}
+	r.do(&command.QuotaRemove{Key: quota.Key})
+	r.do(replace)
+	if row := r.m.View().Version(v.Ref); len(row.Imports) > 0 || len(row.Disks) != 1 {
+		t.Errorf("after the replacement: %+v", row)
+	}
+}

@@ -106,7 +106,11 @@ func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.Image
 
 // prepareEncryption completes the encryption of a version whose regions are final.
 func (s *Encryption) prepareEncryption(ctx context.Context, v *state.View, w resource.Write, row, old *gallery.ImageVersion) error {
-	if err := s.CheckEncryptionSets(ctx, row, cmp.Or(old, &gallery.ImageVersion{}).Encryption); err != nil {
+	before := old
+	if w.Replaces != "" {
+		before = v.Version(row.Ref)
+	}
+	if err := s.CheckEncryptionSets(ctx, row, cmp.Or(before, &gallery.ImageVersion{}).Encryption); err != nil {
 		return err
 	}
 	for i := range row.Encryption {

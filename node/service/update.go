@@ -161,6 +161,9 @@ func withChangeNote(ctx context.Context, v *state.View, c command.Command) conte
 	case *command.SnapshotPut:
 		return audit.WithNote(ctx, createOrEdit(c.If))
 	case *command.VersionPut:
+		if c.Replaces != 0 {
+			return audit.WithNote(ctx, versionChange(&c.Version, nil))
+		}
 		if !c.Restore { // apply notes a restore
 			return audit.WithNote(ctx, versionChange(&c.Version, v.Version(c.Version.Ref)))
 		}
@@ -197,6 +200,7 @@ func versionChange(row, old *gallery.ImageVersion) string {
 	add("end of life", !after.EndOfLife.Equal(before.EndOfLife))
 	add("priority", after.Priority != before.Priority)
 	add("safety profile", row.Safety != old.Safety)
+	add("imported file", row.ImportedFile != old.ImportedFile)
 	add("tags", !maps.Equal(row.Tags, old.Tags))
 	return strings.TrimSuffix("edit: "+strings.Join(changed, ", "), ": ")
 }

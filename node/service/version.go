@@ -123,6 +123,7 @@ func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersi
 			Downloads:    v.Downloads(row.Ref),
 		}
 		out.RevocationUndone = state.RevocationUndone(v, row.Ref)
+		out.Replaceable = state.ReplaceableImport(v, row)
 		out.FailedRollout = state.Rollouts(v).Outcome(row.Ref).FailedOn
 		for _, d := range row.Disks {
 			out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
@@ -180,6 +181,9 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 		name:         ref.String(),
 		blank:        gallery.ImageVersion{Ref: ref, ResourceGroup: groupOf(w)},
 		load: func(v *state.View) *gallery.ImageVersion {
+			if w.Replaces != "" {
+				return nil
+			}
 			return inGroup(v, ref.GalleryRef, w, versionToUpdate(v, ref, w))
 		},
 		meta: func(row *gallery.ImageVersion) (uint64, gallery.RegionName) { return row.ETag, row.Location },
@@ -191,6 +195,10 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 				return nil, gallery.SecondSpelling(ref, other.Ref.Version) // checked here so that a dry run reports it too
 			}
 
+			replaced, err := inheritFromFailedImport(v, w, row)
+			if err := cmp.Or(err, checkImportedFile(v, row, old)); err != nil {
+				return nil, err
+			}
 			if w.UseDefaults && old == nil {
 				fillFromDefaults(ctx, v, row)
 			}
@@ -215,7 +223,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 				}
 			}
 
-			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
+			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval, Replaces: replaced}
 			if err := s.admitRevoked(ctx, w, row, old); err != nil {
 				return nil, err
 			}

@@ -43,6 +43,8 @@ type PublishOptions struct {
 	SHA256 bool // also compute and store the SHA-256 of each raw disk, which is slower
 
 	Progress func(PublishProgress) `json:"-" yaml:"-"`
+
+	FailIfExists bool // fail with ErrConflict if the version exists, even with this content
 }
 
 // Definition holds the attributes of an image definition that cannot change. An empty one matches any existing
@@ -137,9 +139,10 @@ func (c *Client) publishRequest(ctx context.Context, name string, o PublishOptio
 			Tags:              o.Tags,
 			ExcludeFromLatest: o.ExcludeFromLatest,
 		},
-		NoDefaults: o.NoDefaults,
-		Fresh:      o.Fresh,
-		SHA256:     o.SHA256,
+		FailIfExists: o.FailIfExists,
+		NoDefaults:   o.NoDefaults,
+		Fresh:        o.Fresh,
+		SHA256:       o.SHA256,
 	}
 	if o.Definition != (Definition{}) {
 		r.Definition = publish.Attributes(o.Definition).Over(publish.Machine{}.Definition())

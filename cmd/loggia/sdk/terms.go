@@ -24,6 +24,7 @@ var (
 		remedy.DataDisk:          "PublishOptions.DataDisks",
 		remedy.EncryptionSet:     "PublishOptions.EncryptionSet",
 		remedy.ExcludeFromLatest: "PublishOptions.ExcludeFromLatest",
+		remedy.FailIfExists:      "PublishOptions.FailIfExists",
 		remedy.Format:            "PublishOptions.Format",
 		remedy.FromDescriptor:    "PublishOptions.FromDescriptor",
 		remedy.Location:          "PublishOptions.Location",

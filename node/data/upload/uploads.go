@@ -419,7 +419,7 @@ func (u *Uploads) domainFor(ctx context.Context, v *state.View, tenant gallery.T
 			Message: "must be in the subscription of the version",
 		}
 	}
-	if !isDefaultSet(v, target, ref) {
+	if !isDefaultSet(v, target, ref) && !isInheritedSet(v, target, ref) {
 		if err := u.o.Rights.Allowed(ctx, gallery.EncryptionSetType+"/read", ref.Scope(), setID); err != nil {
 			return "", err
 		}

@@ -38,9 +38,12 @@ an S3 bucket, use the URL of its storage account and --account. With --from-desc
 ends in .ova, this machine also reads the start of the file, to compare its descriptor with the definition.
 
 Interrupting the wait does not stop the import. Run the same command again to keep waiting, or to retry
-a failed import. An import with another URL or other settings, a publish or a copy replaces a failed import.
-If the version is complete, the command succeeds only if it has the same content and settings. Unless both
-imports have a --checksum, this machine downloads the file to compare it.`,
+a failed import. An import with another URL or other settings, a publish or a copy replaces a failed import,
+and keeps the settings that it does not name.
+
+If the version is complete, the command succeeds only if it has the same content and settings, is not revoked,
+and no channel was rolled back from it. This machine downloads the file to compare it: with --checksum at most
+once, and otherwise each time. Give scheduled jobs --fail-if-exists, which downloads nothing.`,
 	}
 	input.AddImportFlags(cmd, &o.image)
 	f := cmd.Flags()
@@ -125,7 +128,8 @@ func VersionCopy(env *cli.Env) *cobra.Command {
 or a /SharedGalleries or /CommunityGalleries id; its version may be latest. A shared source must be available in
 the new version's home region. The copy remains when the source is unshared or deleted.
 
-If the new version exists, the command succeeds only if it has the same content and settings.`,
+If the new version exists, the command succeeds only if it has the same content and settings, is not revoked,
+and no channel was rolled back from it.`,
 		Args:    cobra.ExactArgs(2),
 		Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`,
 	}

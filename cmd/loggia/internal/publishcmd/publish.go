@@ -45,6 +45,7 @@ type Options struct {
 	Priority   string
 
 	noDefaults     bool
+	failIfExists   bool
 	fromDescriptor bool
 }
 
@@ -54,6 +55,7 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	f.StringSliceVar(&o.Regions, "regions", nil,
 		"target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
 	f.BoolVar(&o.noDefaults, "no-defaults", false, "ignore the image's default regions and default encryption set")
+	f.BoolVar(&o.failIfExists, "fail-if-exists", false, "exit with 5 if the version exists, even with the same content")
 	f.StringVar(&o.Wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.BoolVar(&o.Exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.String("encryption-set", "", "encrypt the disks in all regions with this encryption set (name or resource id)")
@@ -148,12 +150,14 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 
 	bases, err := publish.ResolveBases(cmd.Context(), cl, o.base)
 	return publish.Request{
-		Version:    v,
-		NoDefaults: o.noDefaults,
-		Validate:   g.Check,
-		Bases:      bases,
-		Fresh:      o.Fresh,
-		SHA256:     o.withSHA256,
+		Version:      v,
+		NoDefaults:   o.noDefaults,
+		FailIfExists: o.failIfExists,
+		ForLatest:    cmd.Flags().Changed("exclude-from-latest") && !o.Exclude,
+		Validate:     g.Check,
+		Bases:        bases,
+		Fresh:        o.Fresh,
+		SHA256:       o.withSHA256,
 	}, g, err
 }
 

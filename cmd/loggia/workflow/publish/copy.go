@@ -3,6 +3,7 @@ package publish
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 	"time"
@@ -71,6 +72,9 @@ func (o fromVersion) repeat(ctx context.Context, pl plan) (Result, error) {
 	if len(have.Imports) > 0 {
 		return Result{}, unfinishedImport(have)
 	}
+	if err := o.checkNotRolledBack(ctx, have); err != nil {
+		return Result{}, err
+	}
 	want := o.request.Version
 	want.Disks = o.source.Disks
 	if err := checkRepeats(have, want); err != nil {
@@ -132,6 +136,14 @@ func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
 		return v, err
 	}
 
+	query := url.Values{}
+	if v.ReplacesImport != "" {
+		query.Set("replacesImport", v.ReplacesImport)
+		if v.EncryptionSet == pl.existing.EncryptionSet { // the cluster keeps it, and naming it needs a right
+			v.EncryptionSet = ""
+		}
+	}
+
 	type object = map[string]any
 	type target struct {
 		v1.TargetRegion
@@ -145,8 +157,15 @@ func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
 		}
 	}
 
+	publishing := object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest}
+	if v.ReplicaCount > 0 {
+		publishing["replicaCount"] = v.ReplicaCount
+	}
+	if v.StorageClass != "" {
+		publishing["storageAccountType"] = v.StorageClass
+	}
 	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
-		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
+		"publishingProfile": publishing,
 		"storageProfile":    object{"source": object{"id": o.source.ID}},
 	}}
 
@@ -154,6 +173,7 @@ func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
 		Method:     http.MethodPut,
 		Path:       pl.upload.Target,
 		APIVersion: copyAPIVersion,
+		Query:      query,
 		Body:       body,
 		If:         client.Precondition{OnlyNew: true},
 	}, nil); err != nil {

@@ -22,7 +22,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	v := r.Version
 	have, err := ifExists(p.Client.Version(ctx, v.Gallery, v.Image, v.Name, ""))
 	if err == nil && have != nil {
-		err = checkNotRevoked(*have)
+		err = r.checkExisting(*have)
 	}
 	if err != nil {
 		return v1.Estimate{}, err
@@ -43,15 +43,14 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		return v1.Estimate{}, err
 	}
 
-	v = r.withDefaults(image, cmp.Or(p.Client.AwayFrom(), me.Region))
+	v = r.inheriting(have).withDefaults(image, cmp.Or(p.Client.AwayFrom(), me.Region))
 	if err := p.review(ctx, r, v, image); err != nil {
 		return v1.Estimate{}, err
 	}
 	if have != nil {
-		if err := p.checkReplaceable(ctx, *have); err != nil {
+		if err := p.checkReplaceable(ctx, *have, v); err != nil {
 			return v1.Estimate{}, err
 		}
-		p.warnOfLostSettings(*have, v)
 	}
 
 	request := v1.EstimateRequest{
@@ -140,7 +139,8 @@ func measureRegion(ctx context.Context, cl *client.Client, r v1.RegionEstimate, 
 		if err == nil {
 			err = cl.Chunks(ctx, base, func(ref chunk.Ref) error { return known.Add(ref.ID, 0) })
 		}
-		if err != nil && !errors.Is(err, gallery.ErrNotFound) { // a missing base only raises the estimate
+		// A missing or revoked base only raises the estimate.
+		if err != nil && !errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, gallery.ErrRevoked) {
 			return 0, err
 		}
 	}

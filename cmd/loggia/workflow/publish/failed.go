@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"loggia/api/v1"
 	"loggia/cmd/loggia/workflow/arm"
 	"loggia/gallery"
-	"loggia/internal/remedy"
 )
 
 // This file replaces a failed import with a new version.
@@ -23,57 +23,70 @@ func hasFailedImport(v v1.Version) bool {
 	return slices.ContainsFunc(v.Imports, func(i v1.Import) bool { return i.Reason != "" })
 }
 
-// discardFailedImport frees the name of pl.existing, if there is one, unless another job has retried it.
-func (p Publisher) discardFailedImport(ctx context.Context, pl plan) error {
-	failed := pl.existing
-	if failed == nil {
-		return nil
+// replaceable reports whether have is a failed import that the cluster replaces in one write. have may be nil.
+func replaceable(have *v1.Version) bool {
+	return have != nil && FailedImport(*have) && have.Imports[0].Replaceable
+}
+
+// inheriting completes a request that replaces a failed import with those of its settings that the uploads and the early
+// checks need. The cluster keeps the others. have may be any version, or nil.
+func (r Request) inheriting(have *v1.Version) Request {
+	if have == nil || !FailedImport(*have) {
+		return r
 	}
-	unchanged := client.Precondition{IfMatch: failed.ETag}
-	err := p.Client.DiscardFailedImport(ctx, failed.Gallery, failed.Image, failed.Name, unchanged)
-	if errors.Is(err, client.ErrOldNode) || errors.Is(err, gallery.ErrNotAllowed) { // the cluster is not upgraded yet
-		if err = p.Client.DeleteVersion(ctx, failed.Gallery, failed.Image, failed.Name, unchanged); err == nil {
-			p.warn("the failed import of " + nameOf(*failed) + " was deleted with any role assignments on it, " +
-				"because the cluster runs an earlier release")
+	v := &r.Version
+	if replaceable(have) {
+		v.ReplacesImport = have.ETag
+		v.EncryptionSet = cmp.Or(v.EncryptionSet, have.EncryptionSet)
+	}
+	v.ReplicaCount = cmp.Or(v.ReplicaCount, have.ReplicaCount)
+	v.StorageClass = cmp.Or(v.StorageClass, have.StorageClass)
+
+	v.TargetRegions = slices.Clone(v.TargetRegions)
+	if len(v.TargetRegions) == 0 && len(have.TargetRegions) > 0 {
+		for _, t := range have.TargetRegions {
+			v.TargetRegions = append(v.TargetRegions, v1.TargetRegion{Name: t.Name})
+		}
+		v.Location = cmp.Or(v.Location, targetIn(*have, have.Location).Name, have.TargetRegions[0].Name)
+		if targetIn(*v, v.Location).Name == "" {
+			v.TargetRegions = append(v.TargetRegions, v1.TargetRegion{Name: v.Location})
 		}
 	}
-	if err != nil {
-		return cannotReplace(*failed, err)
+	v.Location = cmp.Or(v.Location, targetIn(*v, have.Location).Name)
+	for i, t := range v.TargetRegions {
+		was := targetIn(*have, t.Name)
+		v.TargetRegions[i].ReplicaCount = cmp.Or(t.ReplicaCount, was.ReplicaCount)
+		v.TargetRegions[i].StorageClass = cmp.Or(t.StorageClass, was.StorageClass)
 	}
-	p.warnOfLostSettings(*failed, pl.version)
-	return nil
+	return r
+}
+
+// targetIn returns the entry of v for a region. It is empty if v does not target the region.
+func targetIn(v v1.Version, region string) v1.TargetRegion {
+	for _, t := range v.TargetRegions {
+		if gallery.NormalizeRegion(t.Name) == gallery.NormalizeRegion(region) {
+			return t
+		}
+	}
+	return v1.TargetRegion{}
 }
 
 func cannotReplace(failed v1.Version, cause error) error {
 	return fmt.Errorf("cannot replace the failed import of %s: %w", nameOf(failed), cause)
 }
 
-// warnOfLostSettings warns if v is unencrypted or can become latest, unlike the failed import that it replaces.
-func (p Publisher) warnOfLostSettings(failed, v v1.Version) {
-	if failed.Encrypted && v.EncryptionSet == "" {
-		p.warnf("%s is not encrypted, unlike the failed import that it replaces; that needs %s",
-			v.Name, remedy.EncryptionSet)
-	}
-	if slices.ContainsFunc(v.TargetRegions, func(t v1.TargetRegion) bool {
-		return excludedIn(failed, t.Name) && !excludedIn(v, t.Name)
-	}) {
-		p.warnf("%s can become latest, unlike the failed import that it replaces; "+
-			"%s prevents that", v.Name, remedy.ExcludeFromLatest)
-	}
+func excludedIn(v v1.Version, region string) bool {
+	return *cmp.Or(targetIn(v, region).ExcludeFromLatest, &v.ExcludeFromLatest)
 }
 
-func excludedIn(v v1.Version, region string) bool {
-	for _, t := range v.TargetRegions {
-		if gallery.NormalizeRegion(t.Name) == gallery.NormalizeRegion(region) && t.ExcludeFromLatest != nil {
-			return *t.ExcludeFromLatest
+// checkReplaceable tells, before any data is sent, whether v can take the place of a failed import. It ignores the
+// channels and locks that the caller may not list.
+func (p Publisher) checkReplaceable(ctx context.Context, failed, v v1.Version) error {
+	if !replaceable(&failed) {
+		if err := p.checkNothingLost(ctx, failed, v); err != nil {
+			return err
 		}
 	}
-	return v.ExcludeFromLatest
-}
-
-// checkReplaceable tells a dry run whether a channel or a lock would keep a failed import. It ignores those that the
-// caller may not list.
-func (p Publisher) checkReplaceable(ctx context.Context, failed v1.Version) error {
 	channels, err := p.Client.Channels(ctx, failed.Gallery, failed.Image)
 	if err != nil && !errors.Is(err, gallery.ErrForbidden) {
 		return err

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"crypto/sha512"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -75,6 +76,7 @@ func (j jobs) failProtected(t *testing.T, number string, from v1.Import) v1.Vers
 	r := named(number)
 	r.Version.EncryptionSet, r.Version.ExcludeFromLatest = j.encryptionSet(t), true
 	r.Version.Tags = map[string]string{"hold": "1"}
+	r.Version.Priority = "low"
 	return j.imported(t, r, from)
 }
 
@@ -111,15 +113,40 @@ func (j jobs) testRetriedImport(t *testing.T) {
 	}
 }
 
-func (j jobs) testLostSettings(t *testing.T) {
-	j.failProtected(t, "7.1.0", j.url("missing"))
-	var warnings string
-	j.Warn = func(message string) { warnings += message + "\n" }
-	j.imported(t, named("7.1.0"), j.url("1.0.0"))
-	for _, want := range []string{"is not encrypted, unlike the failed import", "can become latest"} {
-		if !strings.Contains(warnings, want) {
-			t.Errorf("no warning %q in %q", want, warnings)
+func (j jobs) testInheritedSettings(t *testing.T) {
+	for number, correct := range map[string]func(string) (publish.Result, error){
+		"7.1.0": func(n string) (publish.Result, error) { return j.Import(j.ctx, named(n), j.url("1.0.0")) },
+		"7.1.1": func(n string) (publish.Result, error) { return j.Publish(j.ctx, j.local(n, "a")) },
+		"7.1.2": func(n string) (publish.Result, error) { return j.Copy(j.ctx, named(n), j.first, v1.Image{}) },
+	} {
+		j.failProtected(t, number, j.url("missing"))
+		included := named(number)
+		included.ForLatest = true
+		if _, err := j.Import(j.ctx, included, j.url("1.0.0")); !errors.Is(err, gallery.ErrConflict) {
+			t.Errorf("%s for latest: %v", number, err)
 		}
+		result, err := correct(number)
+		if err != nil {
+			t.Fatalf("%s: %v", number, err)
+		}
+		v := j.awaitImport(t, result.Version)
+		if len(v.Disks) != 1 || !v.Disks[0].Encrypted || !v.ExcludeFromLatest || v.Tags["hold"] != "1" || v.Priority != "low" {
+			t.Errorf("%s: %+v", number, v)
+		}
+	}
+
+	// Only ARM knows the keys for Secure Boot.
+	type object = map[string]any
+	id := j.put(t, path.Dir(j.first.ID)+"/7.1.3", "2024-03-03", object{"location": "west", "properties": object{
+		"storageProfile":  object{"osDiskImage": object{"source": object{"uri": j.web + "/missing"}}},
+		"securityProfile": object{"uefiSettings": object{"signatureTemplateNames": []string{"MicrosoftWindowsTemplate"}}},
+	}})
+	j.awaitImport(t, named("7.1.3").Version)
+	j.imported(t, named("7.1.3"), j.url("1.0.0"))
+	var shown json.RawMessage
+	_, err := j.Client.ARM(j.ctx, client.ARMRequest{Path: id, APIVersion: "2024-03-03"}, &shown)
+	if !bytes.Contains(shown, []byte("MicrosoftWindowsTemplate")) || bytes.Contains(shown, []byte("/missing")) {
+		t.Errorf("got %s, %v", shown, err)
 	}
 }
 
@@ -129,6 +156,11 @@ func (j jobs) testKeptFailedImport(t *testing.T) {
 	premium.Version.TargetRegions = []v1.TargetRegion{{Name: "west", ReplicaCount: 1, StorageClass: "Premium_LRS"}}
 	if _, err := j.Import(j.ctx, premium, j.url("1.0.0")); !errors.Is(err, gallery.ErrInvalid) {
 		t.Errorf("a storage class that the region lacks: %v", err)
+	}
+	wrong := j.local("7.2.0", "a")
+	wrong.Sources[0].Root = "another digest"
+	if _, err := j.Publish(j.ctx, wrong); !errors.Is(err, gallery.ErrInvalid) {
+		t.Errorf("a publish that is refused after its upload: %v", err)
 	}
 	if _, err := j.Client.Version(j.ctx, "g", "i", "7.2.0", ""); err != nil {
 		t.Fatalf("the failed import after a refused correction: %v", err)

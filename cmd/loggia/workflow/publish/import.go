@@ -62,8 +62,9 @@ func (o fromURL) retry(ctx context.Context, pl plan) (_ v1.Version, retried bool
 	}
 	v, err := o.resend(ctx, have)
 	// A caller who may only add versions is forbidden any change, so the cluster does not say that the source differs.
-	// With an account, the refusal may concern the account instead, and would then also stop the replacement.
-	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) && o.source.Account == "" {
+	// With an account, the refusal may concern the account instead, which an older cluster finds only after the deletion.
+	harmless := o.source.Account == "" || replaceable(&have)
+	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) && harmless {
 		return have, false, nil
 	}
 	return v, err == nil, err
@@ -96,6 +97,9 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 	have, r := *pl.existing, o.request
 	if hasFailedImport(have) {
 		return Result{}, unfinishedImport(have)
+	}
+	if err := o.checkNotRolledBack(ctx, have); err != nil {
+		return Result{}, err
 	}
 	if len(have.Imports) > 0 {
 		v, err := o.join(ctx, have)
@@ -134,7 +138,11 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 		defer disk.Close()
 		r.Sources = append(r.Sources, Source{LUN: gallery.LUNOS + n, Path: "the source", Disk: disk, noResume: true})
 	}
-	if err := o.checkSameDisks(ctx, have, r); err != nil {
+	err = o.checkSameDisks(ctx, have, r)
+	if err == nil || errors.Is(err, gallery.ErrConflict) { // the settings have passed, so a conflict is other content
+		pl.existing = new(o.recordComparison(ctx, have, err == nil))
+	}
+	if err != nil {
 		return Result{}, err
 	}
 	return o.cureRepeated(ctx, pl, r)
@@ -145,12 +153,15 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 func (o fromURL) compareChecksums(have v1.Version) (same bool, _ error) {
 	was, sum := have.ImportedFile, checksum.WithAlgorithm(o.source.Checksum)
 	if sum == "" || len(sum) != len(was.Checksum) { // a missing checksum, or another algorithm
-		return false, nil
+		return o.recallComparison(have)
 	}
 	if !strings.EqualFold(sum, was.Checksum) {
 		return false, versionExists(have, "already exists, and was imported from a file with the checksum %s", was.Checksum)
 	}
-	return was.Member == o.source.Member && was.AsIs == o.source.AsIs, nil
+	if was.Member != o.source.Member || was.AsIs != o.source.AsIs {
+		return o.recallComparison(have)
+	}
+	return true, nil
 }
 
 // downloadDisks reads the source on this machine, as a publish would read the file.

@@ -125,7 +125,7 @@ func (j jobs) testFailedImport(t *testing.T) {
 		}
 		r.Version.ExcludeFromLatest = true
 		got, err := correct(r)
-		if err != nil || !publish.SameContent(got.Version, j.first) || !got.ExcludeFromLatest || len(got.Tags) > 0 {
+		if err != nil || !publish.SameContent(got.Version, j.first) || !got.ExcludeFromLatest || got.Tags["run"] != "first" {
 			t.Errorf("%s: %+v, %v", number, got, err)
 		}
 		if err := j.CheckNotReplaced(j.ctx, publish.Result{Version: failed}); !errors.Is(err, gallery.ErrConflict) {

@@ -28,7 +28,7 @@ func (p Publisher) prepare(ctx context.Context, r Request) (plan, error) {
 		return plan{}, err
 	}
 
-	v := r.withDefaults(found.image, cmp.Or(p.Client.AwayFrom(), found.connected))
+	v := r.inheriting(found.existing).withDefaults(found.image, cmp.Or(p.Client.AwayFrom(), found.connected))
 	err = cmp.Or(checkTargets(v, found.regions), checkVersion(v, r.Sources), checkAppSizes(v, r.Sources),
 		checkDefinition(r.definition()))
 	if err == nil && r.Validate != nil {
@@ -44,6 +44,11 @@ func (p Publisher) admit(ctx context.Context, r Request, pl plan) (id string, er
 	v := pl.version
 	if err := checkBases(r.Bases); err != nil {
 		return "", err
+	}
+	if pl.existing != nil {
+		if err := p.checkReplaceable(ctx, *pl.existing, v); err != nil {
+			return "", err
+		}
 	}
 	if pl.existing != nil || len(r.Sources) > 0 || pl.image.Name == "" { // otherwise the refusal of the write costs nothing
 		if err := p.checkPlacement(ctx, pl); err != nil {

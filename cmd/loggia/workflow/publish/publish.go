@@ -39,6 +39,10 @@ type Request struct {
 	// defaults to the connected node's, and its targets to the home region.
 	Version    v1.Version
 	NoDefaults bool
+	// FailIfExists refuses every repeat. A failed import can still be retried or replaced.
+	FailIfExists bool
+	// ForLatest says that the caller has turned Version.ExcludeFromLatest off explicitly.
+	ForLatest bool
 	// Definition is created if it is missing. The zero value stands for a generalized Linux V2 x64 image.
 	Definition v1.Image
 	// Validate, if set, can refuse the version once its regions are known, before anything is created.
@@ -99,7 +103,7 @@ type fromDisks struct {
 }
 
 func (o fromDisks) create(ctx context.Context, pl plan) (v1.Version, error) {
-	if err := o.discardFailedImport(ctx, pl); err != nil {
+	if err := o.discardFailedImport(ctx, pl, o.request.Sources...); err != nil {
 		return pl.version, err
 	}
 	o.checkFirmware(ctx, o.request)

@@ -43,7 +43,7 @@ func (p Publisher) ensure(ctx context.Context, r Request, from origin) (Result, 
 
 func (p Publisher) createOrRepeat(ctx context.Context, r Request, pl plan, from origin) (result Result, err error) {
 	if have := pl.existing; have != nil {
-		if err := checkNotRevoked(*have); err != nil {
+		if err := r.checkExisting(*have); err != nil {
 			return result, err
 		}
 		if !FailedImport(*have) {
@@ -111,6 +111,20 @@ func unfinishedImport(v v1.Version) error {
 	}
 	return conflict(v, "already exists, and is being imported from another source or with other options; "+
 		"wait for that to end (see loggia status), or delete the version")
+}
+
+// checkExisting refuses an existing version for the reasons that do not depend on its content.
+func (r Request) checkExisting(have v1.Version) error {
+	switch failed := FailedImport(have); {
+	case have.Revocation != nil:
+		return checkNotRevoked(have)
+	case r.FailIfExists && !failed:
+		return conflict(have, "already exists, and %s is set; use a new version number", remedy.FailIfExists)
+	case r.ForLatest && failed && have.ExcludeFromLatest:
+		return conflict(have, "its failed import is excluded from latest, and a retry keeps that; change it first with %s",
+			remedy.UpdateVersion)
+	}
+	return nil
 }
 
 // checkNotRevoked fails for a revoked version, so that a repeated publish does not report it as available.

@@ -25,7 +25,7 @@ func TestRepeatedPublishNamesTheFlagThatDiffers(t *testing.T) {
 		{v1.Version{ExcludeFromLatest: true}, "--exclude-from-latest"},
 		{v1.Version{Priority: "high"}, "--priority"},
 	} {
-		if got := unmetFlag(c.want, have); got != c.flag {
+		if got := unmetFlag(c.want, have); string(got) != c.flag {
 			t.Errorf("%+v: got %q, want %q", c.want, got, c.flag)
 		}
 	}

@@ -74,6 +74,7 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 		return gallery.SecondSpelling(ref, old.Ref.Version)
 	case old != nil && old.Importing():
 		return nil // the version passed admission when it was created
+	case state.ReplaceableImport(view, old): // the upload is for its successor, so the rules below apply
 	case old != nil && mayCure(view, old, c):
 		return nil // a repair does not change the version, so locks and the version quota do not apply
 	case old != nil:

@@ -285,9 +285,10 @@ func dropVersion(e *apply.Entry, row *gallery.ImageVersion) {
 	identity.DropAssignments(e.Tx, row.Scope())
 }
 
-func dropVersionKeepingRoles(e *apply.Entry, row *gallery.ImageVersion) {
+// dropVersionKeepingRoles also spares the uploads of the disks in keep.
+func dropVersionKeepingRoles(e *apply.Entry, row *gallery.ImageVersion, keep ...gallery.VersionDisk) {
 	if len(row.Imports) > 0 {
-		uploads.DiscardImports(e.Tx, row.Ref.Subscription, row.Scope())
+		uploads.DiscardImports(e.Tx, row.Ref.Subscription, row.Scope(), keep...)
 	}
 	for _, u := range e.DownloadURLs(row.Ref) {
 		state.Delete(e.Tx, u)

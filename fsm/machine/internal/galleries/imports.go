@@ -1,10 +1,13 @@
 package galleries
 
 import (
+	"cmp"
 	"slices"
 
 	"loggia/fsm/command"
+	"loggia/fsm/machine/internal/admission"
 	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/releases"
 	"loggia/fsm/machine/internal/uploads"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -95,8 +98,26 @@ func versionImportFailed(e *apply.Entry, c *command.VersionImportFailed) (*galle
 	return &row, nil
 }
 
-// discardFailedImport removes a version that a failed import has left without disks.
-func discardFailedImport(e *apply.Entry, row *gallery.ImageVersion) error {
+// discardReplaced removes the failed import that c replaces, if any. A later refusal of c undoes that with the entry.
+func discardReplaced(e *apply.Entry, c *command.VersionPut) error {
+	if c.Replaces == 0 {
+		return nil
+	}
+	failed := e.Version(c.Version.Ref)
+	if failed == nil || failed.ETag != c.Replaces {
+		return apply.Fail(gallery.ErrPrecondition, c.Version.Ref.String(), "the failed import has changed; read it again")
+	}
+	if err := cmp.Or(checkVersionDeletable(e.Tx, failed), releases.CheckNotOnChannel(e.View, failed.Ref)); err != nil {
+		return err
+	}
+	if err := discardFailedImport(e, failed, c.Version.Disks...); err != nil {
+		return err
+	}
+	return admission.Check(e.View, c) // so far, c has only passed the rules for an update
+}
+
+// discardFailedImport removes a version that a failed import has left without disks. keep has the disks of its successor.
+func discardFailedImport(e *apply.Entry, row *gallery.ImageVersion, keep ...gallery.VersionDisk) error {
 	name := row.Ref.String()
 	switch {
 	case !row.ImportFailed() || len(row.Disks) > 0:
@@ -109,8 +130,19 @@ func discardFailedImport(e *apply.Entry, row *gallery.ImageVersion) error {
 		return apply.Fail(gallery.ErrLocked, name, "the version has a lock of its own; remove the lock and try again")
 	}
 	e.AddNote("failed import discarded")
-	dropVersionKeepingRoles(e, row)
+	dropVersionKeepingRoles(e, row, keep...)
 	return nil
+}
+
+// importedFileAfter returns the value of ImageVersion.ImportedFile after a write of row. old may be nil.
+func importedFileAfter(e *apply.Entry, row, old *gallery.ImageVersion) gallery.ImportedFile {
+	switch {
+	case old == nil:
+		return gallery.ImportedFile{}
+	case old.ImportedFile.Checksum == "" && len(old.Imports) == 0 && e.Knows(feature.ComparedImports):
+		return row.ImportedFile
+	}
+	return old.ImportedFile
 }
 
 // checkImports checks the imports of a new version and clears their failure fields.

@@ -34,6 +34,9 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	if err := resolveDeleted(e.Tx, c); err != nil {
 		return nil, err
 	}
+	if err := discardReplaced(e, c); err != nil {
+		return nil, err
+	}
 	old := e.VersionByNumber(row.Ref)
 	if old != nil && old.Ref.Version != row.Ref.Version {
 		return nil, gallery.SecondSpelling(row.Ref, old.Ref.Version)
@@ -78,10 +81,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 
 	row.ExcludedByDrain = staysExcludedByDrain(&row, old)
 	row.BIOSOnly = old != nil && old.BIOSOnly
-	row.ImportedFile = gallery.ImportedFile{}
-	if old != nil {
-		row.ImportedFile = old.ImportedFile
-	}
+	row.ImportedFile = importedFileAfter(e, &row, old)
 	row.Restored = restoredAt(e, c, old)
 	row.Operation = e.WaitForVersion(&row)
 	row.ETag = e.Index()

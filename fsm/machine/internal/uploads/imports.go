@@ -1,6 +1,8 @@
 package uploads
 
 import (
+	"slices"
+
 	"loggia/fsm/machine/internal/apply"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -53,13 +55,15 @@ func StaleImport(resource string, id gallery.ImportID) error {
 	return apply.Fail(gallery.ErrStaleClaim, resource, "import %s is not running", id)
 }
 
-// DiscardImports frees the data of the unfinished imports of a resource that is deleted.
-func DiscardImports(tx *state.Tx, sub gallery.SubscriptionID, id string) {
+// DiscardImports frees the data of the unfinished imports of a resource that is deleted. It spares the uploads of the
+// disks in keep.
+func DiscardImports(tx *state.Tx, sub gallery.SubscriptionID, id string, keep ...gallery.VersionDisk) {
 	if !apply.Knows(tx.View, feature.UploadAdmission) {
 		return
 	}
 	for _, u := range tx.UnusedUploads(sub) {
-		if gallery.FoldScope(u.Target) == gallery.FoldScope(id) {
+		kept := slices.ContainsFunc(keep, func(d gallery.VersionDisk) bool { return d.Disk == u.Disk })
+		if !kept && gallery.FoldScope(u.Target) == gallery.FoldScope(id) {
 			discardUpload(tx, u)
 		}
 	}

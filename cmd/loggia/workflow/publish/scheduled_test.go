@@ -1,0 +1,86 @@
+package publish_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func (j jobs) testScheduled(t *testing.T) {
+	r := named("8.0.0")
+	r.FailIfExists = true
+	j.imported(t, r, j.url("missing"))
+	j.imported(t, r, j.url("1.0.0"))
+	repeat := func(when string, wantPublish, want error) {
+		t.Helper()
+		local := j.local("8.0.0", "a")
+		local.FailIfExists = r.FailIfExists
+		_, published := j.Publish(j.ctx, local)
+		_, imported := j.Import(j.ctx, r, j.url("1.0.0"))
+		_, copied := j.Copy(j.ctx, r, j.first, v1.Image{})
+		if !errors.Is(published, wantPublish) || !errors.Is(imported, want) || !errors.Is(copied, want) {
+			t.Errorf("%s: publish: %v; import: %v; copy: %v", when, published, imported, copied)
+		}
+	}
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	set := func(number string) {
+		must(j.Client.SetChannel(j.ctx, "g", "i", "stable", v1.ChannelRequest{Version: number}, client.Precondition{}))
+	}
+	rollBack := func() {
+		must(j.Client.RollbackChannel(j.ctx, "g", "i", "stable", v1.ChannelRollback{}, client.Precondition{}))
+	}
+
+	repeat("with the flag", gallery.ErrConflict, gallery.ErrConflict)
+	r.FailIfExists = false
+	set("1.0.0")
+	set("8.0.0")
+	rollBack()
+	repeat("after a rollback", nil, gallery.ErrConflict)
+	set("8.0.0")
+	repeat("released again", nil, nil)
+	set("1.0.0")
+	repeat("set to a lower version", nil, gallery.ErrConflict)
+	rollBack()
+	repeat("after a rollback to it", nil, nil)
+	must(j.Client.RevokeVersion(j.ctx, "g", "i", "8.0.0", "defect"))
+	repeat("revoked", gallery.ErrRevoked, gallery.ErrRevoked)
+	must(j.Estimate(j.ctx, j.local("8.0.1", "a"))) // its base is revoked
+}
+
+// Each second repeat has a URL that does not work, so it passes only without a download.
+func (j jobs) testComparedOnce(t *testing.T) {
+	repeat := func(number, file, content string) error {
+		from := j.url(file)
+		from.Checksum = fmt.Sprintf("%x", sha256.Sum256(bytes.Repeat([]byte(content), 1<<20)))
+		_, err := j.Import(j.ctx, named(number), from)
+		return err
+	}
+	j.imported(t, named("8.1.0"), j.url("1.0.0"))
+	for _, file := range []string{"1.0.0", "missing"} {
+		t.Setenv("XDG_CACHE_HOME", t.TempDir())
+		if err := repeat("8.1.0", file, "a"); err != nil {
+			t.Errorf("%s on a new machine: %v", file, err)
+		}
+	}
+	j.lock(t, j.imported(t, named("8.1.1"), j.url("1.0.0")), "ReadOnly")
+	for _, files := range [][2]string{{"1.0.0", "1.0.1"}, {"missing", "missing"}} {
+		if err := repeat("8.1.1", files[0], "a"); err != nil {
+			t.Errorf("%s under a lock: %v", files[0], err)
+		}
+		if err := repeat("8.1.1", files[1], "b"); !strings.Contains(fmt.Sprint(err), "different content") {
+			t.Errorf("%s with other content: %v", files[1], err)
+		}
+	}
+}
