@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"loggia/api/v1"
-	"loggia/cluster/pki"
+	"loggia/internal/clusterca"
 )
 
 // maxReportedCAs limits v1.ConfiguredTrust.CAs. It is more than a node keeps.
@@ -40,8 +40,8 @@ func (l learnedCAs) isCurrent(ca *x509.Certificate) bool {
 
 // isUnlisted reports whether ca is one of the cluster's, but not a current one.
 func (l learnedCAs) isUnlisted(ca *x509.Certificate) bool {
-	cluster := pki.ClusterOf(ca)
-	sameCluster := slices.ContainsFunc(l.current, func(c *x509.Certificate) bool { return pki.ClusterOf(c) == cluster })
+	cluster := clusterca.ClusterOf(ca)
+	sameCluster := slices.ContainsFunc(l.current, func(c *x509.Certificate) bool { return clusterca.ClusterOf(c) == cluster })
 	return cluster != "" && sameCluster && !l.isCurrent(ca)
 }
 
@@ -51,7 +51,7 @@ func (l learnedCAs) excludes(ca *x509.Certificate) bool {
 	if slices.Contains(l.retired, fingerprintOf(ca)) {
 		return !l.isCurrent(ca)
 	}
-	isLater := func(c *x509.Certificate) bool { return pki.Created(c).After(pki.Created(ca)) }
+	isLater := func(c *x509.Certificate) bool { return clusterca.Created(c).After(clusterca.Created(ca)) }
 	return l.isUnlisted(ca) && slices.ContainsFunc(l.current, isLater)
 }
 

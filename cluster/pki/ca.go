@@ -15,12 +15,13 @@ import (
 	"net/url"
 	"time"
 
+	"loggia/internal/clusterca"
 	"loggia/internal/digest"
 )
 
 // Certificate lifetimes. A node renews its certificate after two thirds of its lifetime.
 const (
-	CALife   = 20 * 365 * 24 * time.Hour
+	CALife   = clusterca.Life
 	NodeLife = 90 * 24 * time.Hour
 )
 

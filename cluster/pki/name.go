@@ -9,12 +9,14 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"loggia/internal/clusterca"
 )
 
 // ErrPeer means that a certificate does not identify the expected node.
 var ErrPeer = errors.New("peer certificate")
 
-const scheme = "loggia"
+const scheme = clusterca.Scheme
 
 func clusterURI(cluster string) *url.URL { return &url.URL{Scheme: scheme, Host: cluster} }
 

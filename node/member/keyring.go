@@ -13,6 +13,7 @@ import (
 
 	"loggia/cluster/pki"
 	"loggia/gallery"
+	"loggia/internal/clusterca"
 )
 
 const keyringFile = "keyring.json"
@@ -86,7 +87,7 @@ func validCert(sealed *gallery.SealedKey, secret []byte, now time.Time) []byte {
 // keyring is lost, it trusts only a later CA, because an earlier one may be exposed.
 func (k Keyring) admitsNodes(other, own *x509.Certificate) bool {
 	if k.CA.Active == nil {
-		return pki.Created(other).After(pki.Created(own))
+		return clusterca.Created(other).After(clusterca.Created(own))
 	}
 	return slices.ContainsFunc(k.CA.All(), func(key *gallery.SealedKey) bool {
 		cert, err := pki.ParseCert(key.Cert)
