@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/internal/printable"
 )
 
 // Stores implements manage.StoreAdmin.
@@ -100,8 +101,33 @@ func checkStoreRemoval(v *state.View, row *gallery.Store, r v1.StoreRemoval) err
 				"it holds replicas (%d); run `loggia store drain %s --wait` first, or add --lost if its data is gone",
 				replicas, row.Path()),
 		}
+	case !r.Lost:
+		return checkMovedIntact(v, row)
 	}
 	return nil
+}
+
+// checkMovedIntact returns ErrInUse if a store may have the old data of a disk that has become damaged since its
+// read-back, and is healthy nowhere.
+func checkMovedIntact(v *state.View, row *gallery.Store) error {
+	var disks []gallery.DiskID
+	for _, t := range v.TombstonesOfStore(row.ID) {
+		released := !t.Kept && !t.Root.IsZero()
+		damaged := slices.ContainsFunc(v.ReplicasOfDisk(t.Disk), (*gallery.Replica).Damaged)
+		if released && damaged && state.Custody(v).Witness(t.Disk) == nil {
+			disks = append(disks, t.Disk)
+		}
+	}
+	names := state.Custody(v).Names(disks)
+	if len(names) == 0 {
+		return nil
+	}
+	return &gallery.Error{
+		Kind:     gallery.ErrInUse,
+		Resource: row.Path(),
+		Message: "the remaining replicas of " + printable.List(names) +
+			" are damaged; keep this store on a node until they have healed from it, or add --lost if its data is gone",
+	}
 }
 
 func findStore(v *state.View, region, name string) (*gallery.Store, error) {

@@ -163,6 +163,7 @@ func TestStoreSpreadFollowsTheAdvice(t *testing.T) {
 	c.ok(t, "store", "drain", added, "--cancel")
 
 	wantTexts(t, c.ok(t, "advise", "g/i/1.0.0", "--vms", "40"), "loggia store spread a")
+	wantTexts(t, c.ok(t, "doctor"), "replicas of g/i/1.0.0 share a store", "loggia store spread a")
 	wantTexts(t, c.ok(t, "store", "spread", "a", "--dry-run"), "not started")
 	c.ok(t, "pause", "--region", "a")
 	c.fails(t, 6, []string{"paused"}, "store", "spread", "a", "--wait")

@@ -58,7 +58,8 @@ func (c *deltaCluster) removeFromMainOfB(how string) (*entry, blobstore.Store) {
 	e := c.begin(c.smallDisk(), "a", "b")
 	c.awaitReplica(time.Minute, e, "b", "Completed", "")
 	e.targets = []string{"a"}
-	_, err := c.cl.PatchVersion(ctx, "g", "i", e.name, v1.VersionPatch{TargetRegions: &[]v1.TargetRegion{{Name: "a"}}}, client.Precondition{})
+	patch := v1.VersionPatch{TargetRegions: &[]v1.TargetRegion{{Name: "a"}}, AllowRemoval: true}
+	_, err := c.cl.PatchVersion(ctx, "g", "i", e.name, patch, client.Precondition{})
 	c.check(err)
 	c.restartWith(c.nodes[0], "off") // empties its caches
 	return e, c.regions["a"].store

@@ -69,7 +69,7 @@ func TestStoreThatRefusesOnlyPacks(t *testing.T) {
 				}
 				lasts := 5 * time.Minute
 				if bucket.byKey {
-					lasts = time.Minute
+					lasts = refusalHold - time.Second
 				}
 				wantState(t, l, lasts, gallery.StoreFull, "the cause")
 

@@ -104,6 +104,7 @@ func (g *writeGuard) Delete(ctx context.Context, key string) error {
 	g.mu.Lock()
 	failure := g.failure
 	outdated := g.takeOver != nil
+	g.heldUntil = time.Time{} // the freed space would explain a successful test
 	g.mu.Unlock()
 	if failure != nil && outdated {
 		return failure
@@ -212,6 +213,9 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 		if err == nil {
 			return g.pass()
 		}
+		g.mu.Lock()
+		g.heldUntil = time.Time{} // the test shows the fault, so it will also show its end
+		g.mu.Unlock()
 	}
 }
 
@@ -251,7 +255,6 @@ func (g *writeGuard) fail(cause error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.refused = refusals{}
-	g.heldUntil = time.Time{}                                                             // the test shows the fault, so it will also show its end
 	if g.failure == nil || blobstore.KindOf(g.failure.cause) != blobstore.KindOf(cause) { // messages differ by request id
 		g.failure = &writeFailure{cause}
 	}
