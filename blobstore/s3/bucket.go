@@ -98,7 +98,7 @@ func (s *Store) Warnings(ctx context.Context) []string {
 	var lock string
 	read("object lock", "GetBucketObjectLockConfiguration", func() (err error) {
 		lock, _, _, _, err = s.core.GetObjectLockConfig(ctx, s.bucket)
-		if statusCode(err) == http.StatusBadRequest { // from services that do not know the query
+		if rejected(err) { // from services that do not know the query
 			return nil
 		}
 		return s.ignoreUnset(ctx, err)

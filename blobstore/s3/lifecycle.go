@@ -17,6 +17,10 @@ type lifecycleRule struct {
 	AndPrefix          string         `xml:"Filter>And>Prefix"`
 	Tags               []lifecycleTag `xml:"Filter>Tag"`
 	AndTags            []lifecycleTag `xml:"Filter>And>Tag"`
+	LargerThan         int64          `xml:"Filter>ObjectSizeGreaterThan"`
+	SmallerThan        int64          `xml:"Filter>ObjectSizeLessThan"`
+	AndLargerThan      int64          `xml:"Filter>And>ObjectSizeGreaterThan"`
+	AndSmallerThan     int64          `xml:"Filter>And>ObjectSizeLessThan"`
 	Expiration         struct {
 		Days                     int
 		Date                     string
@@ -78,8 +82,7 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 		}
 
 		name := cmp.Or(rule.ID, fmt.Sprintf("#%d", i+1))
-		noncurrent := rule.NoncurrentVersionExpiration
-		if all && (noncurrent.NoncurrentDays > 0 && noncurrent.NewerNoncurrentVersions == 0 || rule.Action.Delete != nil) {
+		if all && rule.expiresDeleted() {
 			effects.expiresNoncurrent = true
 		}
 
@@ -117,6 +120,18 @@ func (r lifecycleRule) prefixes() []string {
 func (r lifecycleRule) deletes() bool {
 	return r.Expiration.Days > 0 || r.Expiration.Date != "" || r.Expiration.ExpiredObjectAllVersions ||
 		r.AllVersionsExpiration.Days > 0 || r.Action.Delete != nil
+}
+
+// expiresDeleted reports whether a rule removes deleted objects of every size, however late. Loggia writes a key once, so
+// a rule that waits for newer versions never applies.
+func (r lifecycleRule) expiresDeleted() bool {
+	if max(r.LargerThan, r.SmallerThan, r.AndLargerThan, r.AndSmallerThan) > 0 {
+		return false
+	}
+	if r.Action.Delete != nil {
+		return r.Condition.NumberOfNewerVersions == 0
+	}
+	return r.NoncurrentVersionExpiration.NoncurrentDays > 0 && r.NoncurrentVersionExpiration.NewerNoncurrentVersions == 0
 }
 
 func (r lifecycleRule) noncurrentOnly() bool {

@@ -89,7 +89,7 @@ func TestEveryMethodMeetsTheProviders(t *testing.T) {
 	tested := []string{
 		"Put", "Get", "Stat", "List", "Delete", "Copy", "Capacity", "PutIfAbsent", "Link", // the probe, and the conformance suite
 		"PutChecksum", "Time", "ExpiryRules", "Warnings", // the probe
-		"Upload", "OpenObject", "KeepsDeleted", // TestProviders
+		"Upload", "OpenObject", "KeepsDeleted", "LocksObjects", // TestProviders
 		"Close", "SetCredentials", // no request
 	}
 	for method := range reflect.TypeFor[*Store]().Methods() {

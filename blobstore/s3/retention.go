@@ -2,53 +2,43 @@ package s3
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
 	"github.com/minio/minio-go/v7"
-
-	"loggia/blobstore"
 )
 
-// KeepsDeleted implements blobstore.Retainer. It is true with Object Lock, and with versioning unless a lifecycle rule
-// expires the noncurrent versions.
+// KeepsDeleted implements blobstore.Retainer. It is true with Object Lock or versioning, whatever the lifecycle rules.
 func (s *Store) KeepsDeleted(ctx context.Context) (bool, error) {
-	read := func(setting string, request func() error) error {
-		err := s.retries.Brief().Do(ctx, "get", setting, func() error {
-			err := request()
-			if rejected(err) || statusCode(err) == http.StatusBadRequest { // from services that do not know the query
-				return nil
-			}
-			return wrap(ctx, setting, "", err)
-		})
-		if errors.Is(err, blobstore.ErrForbidden) {
+	if locks, err := s.LocksObjects(ctx); locks || err != nil {
+		return locks, err
+	}
+	var versioning minio.BucketVersioningConfiguration
+	err := s.readSetting(ctx, "versioning", func() (err error) {
+		versioning, err = s.core.GetBucketVersioning(ctx, s.bucket)
+		return err
+	})
+	return versioning.Enabled(), err // while it is suspended, new objects are deleted for good
+}
+
+// LocksObjects reports whether the bucket is known to have Object Lock.
+func (s *Store) LocksObjects(ctx context.Context) (bool, error) {
+	var lock string
+	err := s.readSetting(ctx, "object lock", func() (err error) {
+		lock, _, _, _, err = s.core.GetObjectLockConfig(ctx, s.bucket)
+		return err
+	})
+	return lock == minio.Enabled, err
+}
+
+// readSetting requests a bucket setting. It is no error if the service does not know the query or a policy denies it,
+// but invalid or expired credentials are.
+func (s *Store) readSetting(ctx context.Context, setting string, request func() error) error {
+	return s.retries.Brief().Do(ctx, "get", setting, func() error {
+		err := s.ignoreUnset(ctx, request())
+		denied := code(err) == "AccessDenied" || statusCode(err) == http.StatusForbidden && codeKind(code(err)) == nil
+		if rejected(err) || denied {
 			return nil
 		}
-		return err
-	}
-
-	var lock string
-	err := read("object lock", func() (err error) {
-		lock, _, _, _, err = s.core.GetObjectLockConfig(ctx, s.bucket)
-		return s.ignoreUnset(ctx, err)
+		return wrap(ctx, setting, "", err)
 	})
-	if err != nil || lock == minio.Enabled {
-		return err == nil, err
-	}
-
-	var versioning minio.BucketVersioningConfiguration
-	err = read("versioning", func() (err error) {
-		versioning, err = s.core.GetBucketVersioning(ctx, s.bucket)
-		return s.ignoreUnset(ctx, err)
-	})
-	if err != nil || !versioning.Enabled() { // while it is suspended, new objects are deleted for good
-		return false, err
-	}
-
-	var effects lifecycleEffects
-	err = read("lifecycle", func() (err error) {
-		effects, err = s.lifecycle(ctx)
-		return err
-	})
-	return err == nil && !effects.expiresNoncurrent, err
 }
