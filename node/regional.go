@@ -344,7 +344,8 @@ func (r *regional) buildMaintenance() {
 		Clock:    n.clock,
 		Log:      n.logger("collection"),
 
-		Defragment: n.config.Collection.Defragment,
+		Defragment:          n.config.Collection.Defragment,
+		DefragmentVersioned: n.config.Collection.DefragmentsVersioned(),
 	})
 
 	r.checker = scrub.New(scrub.Options{

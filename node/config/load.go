@@ -193,6 +193,11 @@ func (o *Options) read(file string) (warnings []string, _ error) {
 	if err != nil {
 		return nil, fmt.Errorf("configuration %s: %w", file, err)
 	}
+	var given Options // without the defaults
+	if _, err := strictyaml.DecodeLenient("", b, &given); err != nil {
+		return nil, fmt.Errorf("configuration %s: %w", file, err)
+	}
+	o.Collection.defragmentGiven = given.Collection.Defragment
 	for _, warning := range root.Warnings() {
 		warnings = append(warnings, "configuration "+file+": "+warning)
 	}
@@ -206,8 +211,11 @@ func (o *Options) read(file string) (warnings []string, _ error) {
 // ChangedKeys returns the sorted keys whose values differ, such as "log.level" or "stores[0].s3.bucket".
 func ChangedKeys(before, after Options) []string {
 	keys := changedKeys(reflect.ValueOf(before), reflect.ValueOf(after), "")
+	if before.Collection.defragmentGiven != after.Collection.defragmentGiven {
+		keys = append(keys, "collection.defragment")
+	}
 	slices.Sort(keys)
-	return keys
+	return slices.Compact(keys)
 }
 
 func changedKeys(before, after reflect.Value, path string) (keys []string) {

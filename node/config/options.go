@@ -66,9 +66,16 @@ type Collection struct {
 	Grace    time.Duration `yaml:"grace"`
 	Requests int           `yaml:"requests"` // store requests per second; default 200, 0 is unlimited
 	Bytes    Bytes         `yaml:"bytes"`    // bytes read and written per second; default 64 MiB, 0 is unlimited
-	// rewrite the scattered parts of current versions; turn it off if the store bills a minimum term; default true
+	// rewrite the scattered parts of current versions; turn it off if the store bills a minimum term; default true,
+	// except in a bucket with versioning
 	Defragment bool `yaml:"defragment"`
+
+	defragmentGiven bool
 }
+
+// DefragmentsVersioned reports whether the configuration file itself sets defragment to true, which extends it to buckets
+// with versioning.
+func (c Collection) DefragmentsVersioned() bool { return c.Defragment && c.defragmentGiven }
 
 // Checks configures the scheduled scrubs of the region's stores. While replication or uploads run in the region, the
 // rates drop to one eighth.

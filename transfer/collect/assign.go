@@ -240,21 +240,36 @@ const (
 	maxDeadShare = 0.10 // dead data that is tolerated in live packs, except by a purge
 )
 
+// worstFirst returns the candidates, lowest live share first.
+func (a *assignment) worstFirst() []candidate {
+	all := slices.Clone(a.candidates)
+	slices.SortStableFunc(all, func(x, y candidate) int { return cmp.Compare(x.live*y.Size, y.live*x.Size) })
+	return all
+}
+
+// tolerates reports whether the dead data is within maxDeadShare if the live packs have so many bytes.
+func (a *assignment) tolerates(bytes int64) bool {
+	return float64(bytes-a.live) <= maxDeadShare*float64(bytes)
+}
+
 // packsToCompact chooses candidates, lowest live share first, until the remaining dead data is within maxDeadShare. A
 // purge chooses all candidates. Those that defragmentation has vacated are chosen too, as far as its space allows: in a
 // large store, their old copies would otherwise stay for good. more is true if a limit has left some of that work to the next run.
 func (r *Run) packsToCompact() (chosen map[repository.Object]bool, segments map[int]bool, more bool) {
 	a := r.assigned
-	all := slices.Clone(a.candidates)
-	slices.SortStableFunc(all, func(x, y candidate) int { return cmp.Compare(x.live*y.Size, y.live*x.Size) })
 	chosen, segments = map[repository.Object]bool{}, map[int]bool{}
 	refs := r.marks.view.Refs()
 	rewritten, bytes := len(a.rewrite), a.bytes
-	tolerable := func() bool { return float64(bytes-a.live) <= maxDeadShare*float64(bytes) }
-	chunks := r.defragmented
-	for _, c := range all {
+	chunks, allowed := r.defragmented, r.allowed()
+	for _, c := range a.worstFirst() {
 		vacated := r.vacated[object(c.Pack)] && c.live <= r.spare
-		if !r.Purge && !vacated && tolerable() {
+		if !r.Purge && !vacated && a.tolerates(bytes) {
+			continue
+		}
+		if c.copied > allowed && chunks > 0 { // without the exception, a small repository would keep its garbage for good
+			if !a.tolerates(bytes) {
+				r.report.Next = cmp.Or(r.report.Next, pastTheDisks)
+			}
 			continue
 		}
 		another := a.rewrite[refs[c.segment]] == nil && !segments[c.segment]
@@ -270,6 +285,7 @@ func (r *Run) packsToCompact() (chosen map[repository.Object]bool, segments map[
 		bytes -= c.Size - c.live
 		chunks += c.marked
 		r.spare -= c.live
+		allowed -= c.copied
 	}
-	return chosen, segments, (more || a.overflow) && (r.Purge || !tolerable())
+	return chosen, segments, (more || a.overflow) && (r.Purge || !a.tolerates(bytes))
 }

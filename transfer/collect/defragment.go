@@ -26,7 +26,7 @@ type Obstacle int
 // The obstacles.
 const (
 	NoObstacle Obstacle = iota
-	NoSpace             // Space allows less than Report.SpaceWanted
+	NoSpace             // Space allows less than Report.SpaceWanted, or Options.Growth too little
 	RunLimit            // the next run continues
 	Unreadable          // some of the data is damaged, or the store refuses to read it
 )
@@ -47,8 +47,9 @@ var errEnough = errors.New("the run may defragment no more")
 // located is a chunk and the record from which it is read.
 type located struct {
 	index.Location
-	id chunk.ID
-	at index.Position
+	id     chunk.ID
+	at     index.Position
+	cursor Cursor
 }
 
 // share returns the chunk's part of its frame's stored bytes.
@@ -63,12 +64,14 @@ type defragmenter struct {
 	extent []chunk.ID    // in disk order
 	chunks []located     // reused for each extent
 	buffer []byte        // reused for each batch
+	due    int64         // the part of the allowance that is left to compaction
+	walked Cursor        // the chunks of the earlier extents
 	asked  bool          // Run.spare is set
 }
 
 // defragment only counts the scattered bytes unless Options.Compact is set.
 func (r *Run) defragment(ctx context.Context) (err error) {
-	d := &defragmenter{compactor: r.newCompactor(ctx), seen: idset.New(r.TempDir, 1<<16)}
+	d := &defragmenter{compactor: r.newCompactor(ctx), seen: idset.New(r.TempDir, 1<<16), due: r.assigned.dueCompaction()}
 	defer func() { err = errors.Join(err, d.seen.Close()) }()
 	for i, disk := range r.first.Current {
 		err := d.disk(disk, func() { r.progress(Defragmenting, i, len(r.first.Current)) })
@@ -109,9 +112,13 @@ func (d *defragmenter) disk(disk Disk, progress func()) error {
 
 // endExtent rewrites the extent if it is scattered.
 func (d *defragmenter) endExtent() error {
+	if d.report.Next > 0 {
+		return errEnough
+	}
 	chunks, err := d.locate(d.view, d.extent)
 	total := len(d.extent)
 	d.extent = d.extent[:0]
+	defer func() { d.walked += Cursor(total) }()
 	if err != nil {
 		return err
 	}
@@ -121,6 +128,9 @@ func (d *defragmenter) endExtent() error {
 			own = append(own, c)
 		}
 	}
+	if d.walked+Cursor(total) < d.Resume {
+		return nil
+	}
 	if suspect, err := d.mayBeScattered(own, total); !suspect || err != nil {
 		return err
 	}
@@ -129,16 +139,23 @@ func (d *defragmenter) endExtent() error {
 		return err
 	}
 	l := layoutOf(own, total)
+	resumed := d.Resume > 0 && d.first.Leases[l.newest]
+	if resumed { // the previous run has not settled this layout
+		l.newest = lastBuild(own, d.first.Leases)
+	}
 	if !l.scattered(d.first.Leases) {
 		return nil
 	}
 	moved, bytes := toMove(own, l, d.first.Leases)
-	if !affordable(own, l, bytes, d.first.Leases) {
+	if !resumed && !affordable(own, l, bytes, d.first.Leases) {
 		return nil
 	}
 	if slices.ContainsFunc(moved, func(c located) bool { return d.damaged(c.In()) }) {
 		d.report.Obstacle = Unreadable
 		return nil
+	}
+	if resumed || d.walked < d.Resume || bytes > d.allowed()-d.due {
+		moved, bytes = d.scatteredPieces(moved)
 	}
 	if err := d.admit(len(moved), bytes); err != nil {
 		return err
@@ -170,7 +187,7 @@ func (d *defragmenter) locate(v *repository.View, ids []chunk.ID) ([]located, er
 	d.chunks = slices.Grow(d.chunks[:0], len(ids))[:len(ids)]
 	found := 0
 	err := v.LocateAll(ids, func(i int, loc index.Location, at index.Position) error {
-		d.chunks[i] = located{loc, ids[i], at}
+		d.chunks[i] = located{loc, ids[i], at, d.walked + Cursor(i+1)}
 		found++
 		return nil
 	})

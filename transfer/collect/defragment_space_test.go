@@ -29,3 +29,23 @@ func TestSpaceCoversTheCompactionThatDefragmentationCauses(t *testing.T) {
 	}
 	g.checkModels()
 }
+
+// No extent fits into what one run may add, so several runs rewrite them in pieces.
+func TestGrowthIsLimited(t *testing.T) {
+	g := agedModels(t, servetest.Memory(), 4096)
+	g.uncompressed = true
+	g.growth = 0.1
+	scattered := g.packChanges(newest)
+	for runs := 1; runs == 1 || g.resume > 0; runs++ {
+		_, before := g.keys()
+		r := g.mustCollect()
+		if r.Defragmented > before/10 || runs == 1 && r.Next == 0 || runs > 50 {
+			t.Fatalf("run %d, with %d bytes in the store: %+v", runs, before, r)
+		}
+		g.resume = r.Next
+	}
+	if after := g.packChanges(newest); after > scattered/3 {
+		t.Errorf("%d changes of pack, and then %d", scattered, after)
+	}
+	g.checkModels()
+}

@@ -38,10 +38,12 @@ type harness struct {
 	adjust  func(*collect.State)
 
 	space        collect.Space // Options.Defragment
-	current      []string      // names of disks
-	collections  []uint64      // epochs
-	lastBuild    uint64        // the epoch of an aged disk's publish
-	uncompressed bool          // the frames that a run creates
+	growth       float64
+	resume       collect.Cursor
+	current      []string // names of disks
+	collections  []uint64 // epochs
+	lastBuild    uint64   // the epoch of an aged disk's publish
+	uncompressed bool     // the frames that a run creates
 
 	condemned struct {
 		collect.Condemned
@@ -107,7 +109,7 @@ func (g *harness) begin() (*collect.Run, *repository.Writer) {
 		encoder = g.Encoder
 	}
 	r, err := collect.New(collect.Options{Repository: g.Repo, Writer: w, TempDir: g.t.TempDir(), Encoder: encoder, Compact: g.compact, Accept: g.accept, Purge: g.purge, MostDead: g.most,
-		Defragment: g.space, Reached: func(context.Context) (uint64, error) { return g.Epoch, nil }})
+		Defragment: g.space, Growth: g.growth, Resume: g.resume, Reached: func(context.Context) (uint64, error) { return g.Epoch, nil }})
 	g.must(err)
 	return r, w
 }
@@ -151,9 +153,18 @@ func (g *harness) sweep() error {
 	if c.List.IsZero() {
 		return nil
 	}
-	if _, err := collect.Sweep(context.Background(), collect.SweepOptions{Repository: g.Repo, Claim: c.claim, List: c.List, Segments: g.Live}); err != nil {
+	r, w := g.begin()
+	defer w.Close()
+	defer r.Close()
+	_, err := r.Sweep(context.Background(), g.state(), collect.SweepOptions{Claim: c.claim, List: c.List})
+	if err != nil && !errors.Is(err, collect.ErrUnreadable) {
 		return err
 	}
+	restored, err := w.Segment(context.Background())
+	if err != nil {
+		return err
+	}
+	g.Live = append(restored, g.Live...)
 	g.condemned.Condemned = collect.Condemned{}
 	return collect.DropList(context.Background(), g.Repo, c.claim, c.List)
 }

@@ -23,7 +23,7 @@ type Idle struct {
 // Idle returns nil unless the run has found neither garbage nor damage, and has nothing to compact. Call it after Condemn.
 // If Report.SpaceWanted is set, the result holds only while the store has less spare space than that.
 func (r *Run) Idle() *Idle {
-	if r.objects == nil || r.report.More || !r.Compact {
+	if r.objects == nil || r.report.More || !r.Compact || max(r.report.Next, r.Resume) > 0 {
 		return nil
 	}
 	garbage := len(r.assigned.dead) + len(r.orphans) + len(r.alien) + len(r.report.Spared)

@@ -84,6 +84,7 @@ func (r *Run) mark(ids []chunk.ID, as role) error {
 type content struct {
 	marked    int   // live chunks
 	live      int64 // their share of the stored bytes, which can be rounded to 0
+	copied    int64 // the stored bytes that compaction would write
 	explained bool  // one of its other chunks is in marks.explained
 }
 
@@ -98,7 +99,12 @@ func (m *marks) content(l listedPack) (c content) {
 				c.explained = m.explained.Has(at)
 			}
 		}
-		c.live += int64(f.Stored) * plain / int64(f.Plain)
+		share := int64(f.Stored) * plain / int64(f.Plain)
+		c.live += share
+		if float64(plain) >= verbatim*float64(f.Plain) {
+			share = int64(f.Stored)
+		}
+		c.copied += share
 	}
 	return c
 }

@@ -1,7 +1,7 @@
 // Package collect deletes the data that no disk in a repository references, and compacts mostly dead packs.
 //
 // A Run produces a deletion list, and new segments without the listed keys. The caller commits both to the Raft log, and
-// calls Sweep once the cluster state permits the deletion. DESIGN.md describes the protocol.
+// calls Run.Sweep once the cluster state permits the deletion. DESIGN.md describes the protocol.
 package collect
 
 import (
@@ -40,6 +40,10 @@ type Options struct {
 
 	// Defragment, if set, makes the run rewrite the scattered parts of State.Current. Without Compact, it only counts them.
 	Defragment Space
+	// Growth, if positive, limits what a run other than a purge writes to this fraction of the repository's bytes. A run
+	// that writes nothing else may exceed it to compact one pack.
+	Growth float64
+	Resume Cursor // the previous run's Report.Next
 
 	Progress func(Progress) // may be nil; it is called often, and must be fast
 }
@@ -67,6 +71,7 @@ type Report struct {
 	Defragmented int64    // stored bytes of the chunks that were rewritten in disk order or, without Compact, would be
 	Obstacle     Obstacle // why scattered data is left
 	SpaceWanted  int64    // with NoSpace: the spare bytes that would have let the run continue
+	Next         Cursor   // where the next run should resume, if Options.Growth has left work to it; otherwise 0
 }
 
 // Condemned is the result of a run, for the caller to commit to the Raft log.
@@ -99,6 +104,7 @@ type Run struct {
 	carried  int64       // stored bytes of dead chunks in the frames that compaction has copied verbatim
 	lent     bool        // the index has a chunk that stays only for sought or doubtful disks
 
+	allowance    int64                      // bytes of frames that Options.Growth permits
 	defragmented int                        // chunks
 	vacated      map[repository.Object]bool // packs from which defragmentation has moved chunks
 	spare        int64                      // bytes that compacting those may write
@@ -156,6 +162,7 @@ func (r *Run) Survey(ctx context.Context, s State) error {
 	if err := r.Renew(ctx, s); err != nil {
 		return err
 	}
+	r.limitGrowth()
 	if r.Defragment != nil {
 		if err := r.defragment(ctx); err != nil {
 			return fmt.Errorf("defragment: %w", err)
@@ -182,11 +189,8 @@ func (r *Run) Survey(ctx context.Context, s State) error {
 // Renew brings the run up to a newer state, at the cost of the disks and segments that it adds. The listing stays valid,
 // because an orphaned key can never become referenced. After an error, the run can only be closed.
 func (r *Run) Renew(ctx context.Context, s State) error {
-	view, err := r.Repository.Open(ctx, s.Segments)
+	view, err := r.openView(ctx, s)
 	if err != nil {
-		if repository.Unreadable(err) {
-			return stop(ErrUnreadable, "%w", err)
-		}
 		return err
 	}
 	if r.marks != nil {
@@ -208,6 +212,14 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 		return err
 	}
 	return r.assign(ctx)
+}
+
+func (r *Run) openView(ctx context.Context, s State) (*repository.View, error) {
+	view, err := r.Repository.Open(ctx, s.Segments)
+	if repository.Unreadable(err) {
+		return nil, stop(ErrUnreadable, "%w", err)
+	}
+	return view, err
 }
 
 func (r *Run) walk(ctx context.Context, s State, found func([]chunk.ID, role) error) error {

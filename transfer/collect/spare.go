@@ -135,6 +135,16 @@ func (r *Run) spares(ctx context.Context, o orphan) (*pack.Directory, bool, erro
 	if !o.isPack() {
 		return nil, false, nil
 	}
+	dir, keep, err := r.orphanDirectory(ctx, o)
+	if dir == nil {
+		return nil, keep, err
+	}
+	ok, err := r.replaced(ctx, o.pack(), dir, r.needed)
+	return dir, !ok, err
+}
+
+// orphanDirectory reads the directory of a pack outside the index. If that is unreadable, it reports whether the pack must stay.
+func (r *Run) orphanDirectory(ctx context.Context, o orphan) (_ *pack.Directory, keep bool, _ error) {
 	dir, err := r.Repository.ReadDirectory(ctx, o.pack())
 	switch {
 	case errors.Is(err, repository.ErrDamaged): // its content is unknown
@@ -144,13 +154,12 @@ func (r *Run) spares(ctx context.Context, o orphan) (*pack.Directory, bool, erro
 	case err != nil:
 		return nil, false, err
 	}
-	ok, err := r.replaced(ctx, o.pack(), dir, r.needed)
-	return dir, !ok, err
+	return dir, false, nil
 }
 
 // Spares reports whether a sweep must keep an object that an earlier run has marked for deletion. Damage may have been
 // found since then, so a marked pack can hold the only intact copy of a chunk that a version needs. Call Renew first, so
-// that the run knows the current versions. It is meant for SweepOptions.Spare.
+// that the run knows the current versions. It is meant for SweepOptions.Spare. Run.Sweep does the same at less cost.
 func (r *Run) Spares(ctx context.Context, key string) (bool, error) {
 	parsed, err := r.Repository.Keys.Parse(key)
 	o := orphan{Object: parsed}

@@ -39,7 +39,7 @@ type SweepOptions struct {
 var ErrKept = errors.New("the store refuses to delete objects")
 
 // Sweep deletes the keys of a committed list. Call it only once the cluster state permits that. It can be repeated after
-// any failure.
+// any failure. It does not read what replaces the listed packs, so prefer Run.Sweep.
 //
 // It returns ErrList and deletes nothing if the list names a live segment or a pack in one. After ErrList or ErrKept,
 // the caller should end the collection instead of retrying.
@@ -64,38 +64,55 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 		}
 	}
 
-	var n, kept atomic.Int64
-	var first atomic.Pointer[error] // the first permanent error
+	d := deleter{repo: o.Repository, total: list.Len(), progress: o.Progress}
+	return d.result(d.delete(ctx, list.keys))
+}
+
+// deleter deletes the keys of one list, and counts the results.
+type deleter struct {
+	repo           *repository.Repository
+	progress       func(Progress) // may be nil
+	started, total int
+	deleted, kept  atomic.Int64
+	first          atomic.Pointer[error] // the first permanent error
+}
+
+// delete returns only errors that are worth a retry.
+func (d *deleter) delete(ctx context.Context, keys []string) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(deletes)
-	for i, key := range list.keys {
+	for _, key := range keys {
 		if gctx.Err() != nil {
 			break
 		}
-		if o.Progress != nil {
-			o.Progress(Progress{Deleting, int64(i), int64(len(list.keys))})
+		if d.progress != nil {
+			d.progress(Progress{Deleting, int64(d.started), int64(d.total)})
 		}
+		d.started++
 		g.Go(func() error {
-			err := o.Repository.Store.Delete(gctx, o.Repository.Keys.Prefix()+key)
+			err := d.repo.Store.Delete(gctx, d.repo.Keys.Prefix()+key)
 			if err == nil {
-				n.Add(1)
+				d.deleted.Add(1)
 				return nil
 			}
 			err = fmt.Errorf("delete %s: %w", key, err)
 			if transient(gctx, err) {
 				return err
 			}
-			kept.Add(1)
-			first.CompareAndSwap(nil, &err)
+			d.kept.Add(1)
+			d.first.CompareAndSwap(nil, &err)
 			return nil
 		})
 	}
+	return errors.Join(g.Wait(), ctx.Err())
+}
 
-	err = errors.Join(g.Wait(), ctx.Err())
-	if err == nil && kept.Load() > 0 {
-		err = fmt.Errorf("%w: %d of %d: %w", ErrKept, kept.Load(), len(list.keys), *first.Load())
+// result returns the outcome of a sweep that has ended with err.
+func (d *deleter) result(err error) (deleted int, _ error) {
+	if err == nil && d.kept.Load() > 0 {
+		err = fmt.Errorf("%w: %d of %d: %w", ErrKept, d.kept.Load(), d.total, *d.first.Load())
 	}
-	return int(n.Load()), err
+	return int(d.deleted.Load()), err
 }
 
 // list returns the keys to delete. It does not call guard for those of Run.Evict, because live segments still list them.

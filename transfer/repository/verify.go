@@ -129,7 +129,11 @@ func (v *View) Replaces(ctx context.Context, dir *pack.Directory, needed func(ch
 	}
 
 	for p, locs := range unread {
-		if err := v.VerifyFrames(ctx, locs); v.ObjectFault(ctx, err) {
+		err := v.verifyDirectoryOnce(ctx, p, verified)
+		if err == nil {
+			err = v.VerifyFrames(ctx, locs)
+		}
+		if v.ObjectFault(ctx, err) {
 			return false, &p, nil
 		} else if err != nil {
 			return false, nil, err
@@ -141,6 +145,18 @@ func (v *View) Replaces(ctx context.Context, dir *pack.Directory, needed func(ch
 		}
 	}
 	return true, nil, nil
+}
+
+// verifyDirectoryOnce reads a pack's directory unless verified has it. Without it, the pack could not be indexed again.
+func (v *View) verifyDirectoryOnce(ctx context.Context, p index.Pack, verified *idset.Set) error {
+	key := digest.Of([]byte(v.Keys.Pack(p.Kind, p.Epoch, p.ID)))
+	if _, known, err := verified.Get(key); known || err != nil {
+		return err
+	}
+	if _, err := v.ReadDirectory(uncached.Require(ctx), p); err != nil {
+		return err
+	}
+	return verified.Add(key, 0)
 }
 
 // PacksOf returns the packs from which the view reads a disk's chunks and trees. If a chunk is not in the index or a tree

@@ -5,7 +5,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -14,9 +13,35 @@ import (
 	"loggia/transfer/collect"
 )
 
-// fullStorePause is how long a node does not defragment in a store that has refused a collection's writes. Such a store
-// has a limit that it does not report, so each attempt would fill it again.
-const fullStorePause = 7 * 24 * time.Hour
+// unknownCapacityGrowth is the fraction of its repository that a run may add to a store of unknown capacity. The runs of
+// all repositories together thus add no more than that fraction of the store.
+const unknownCapacityGrowth = 0.1
+
+// allowedGrowth returns collect.Options.Growth. A store that has refused packs has less space than it reports, and each refusal
+// halves what the next run tries.
+func (j *job) allowedGrowth() float64 {
+	refusals := j.setback().refusals
+	if refusals == 0 && j.o.Repos.Capacity(j.key.Store).Total > 0 {
+		return 0
+	}
+	return math.Ldexp(j.maxGrowth, -min(refusals, 20))
+}
+
+// unfinishedRun has used up its allowed growth.
+type unfinishedRun struct {
+	claim uint64
+	next  collect.Cursor
+}
+
+// cursor returns where to resume a repository's last run, if that is unfinished and has deleted its old copies, or else 0.
+func (l *Loop) cursor(r *gallery.Repository) collect.Cursor {
+	stored, _ := l.unfinished.Load(r.Key)
+	run, _ := stored.(unfinishedRun)
+	if r.Last == nil || r.Last.State != gallery.CollectionDone || r.Last.Claim != run.claim {
+		return 0
+	}
+	return run.next
+}
 
 // defragmentationOff returns why this run does not look for scattered data, or "".
 func (j *job) defragmentationOff() gallery.DefragmentObstacle {
@@ -38,7 +63,7 @@ func (j *job) SpareBytes(ctx context.Context) int64 {
 		return 0
 	}
 	capacity := j.o.Repos.PollCapacity(ctx, j.key.Store)
-	if capacity.Total == 0 {
+	if capacity.Total == 0 && j.growth > 0 {
 		return math.MaxInt64
 	}
 	return capacity.Usable() / 2
@@ -46,13 +71,13 @@ func (j *job) SpareBytes(ctx context.Context) int64 {
 
 // refusal returns why nothing may be rewritten in the repository now, or "".
 func (j *job) refusal(ctx context.Context) gallery.DefragmentObstacle {
-	if at, ok := j.fullAt[j.key.Store]; ok && j.o.Clock.Now().Sub(at) < fullStorePause {
-		return gallery.DefragmentNoSpace
+	if obstacle := j.setback().obstacle; obstacle != "" {
+		return obstacle
 	}
 	if last := j.o.State.View().Repository(j.key).Last; last != nil && last.State == gallery.CollectionStopped {
 		return gallery.DefragmentPostponed // deleting comes first, and the store may refuse it
 	}
-	switch keeps, err := j.o.Repos.KeepsDeleted(ctx, j.key.Store); {
+	switch keeps, err := j.o.Repos.KeepsDeleted(ctx, j.key.Store, j.o.DefragmentVersioned); {
 	case err != nil:
 		j.log.Warn("not defragmenting: cannot read the bucket's settings", "error", err)
 		return gallery.DefragmentPostponed

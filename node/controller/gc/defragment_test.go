@@ -105,6 +105,8 @@ func TestFailedDefragmentationDoesNotBlockDeletion(t *testing.T) {
 	if last := r.run(); last.State != gallery.CollectionStopped || last.Defragmented > 0 {
 		t.Fatalf("%+v", last)
 	}
+	r.Publish(agedBuilds+1, servetest.Disk("garbage"))
+	r.Remove(agedBuilds + 1)
 	if last := r.run(); last.State != gallery.CollectionDone || last.Obstacle != gallery.DefragmentPostponed || last.GarbageBytes == 0 {
 		t.Errorf("the next run: %+v", last)
 	}

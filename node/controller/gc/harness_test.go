@@ -51,6 +51,7 @@ func newHarness(t *testing.T) *harness {
 	r.Loop = New(Options{Self: controllertest.Node(1), Region: "b", State: r.Machine, Reports: r,
 		Reads: nodetest.Barrier(nil), Claims: r.Claims(1), Repos: r.Repos, Trees: r, Catalogs: cataloger.New(cataloger.Options{}), Pool: r.Packs, Encoder: r.Encoder,
 		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Defragment: true, Clock: nodetest.Clock(r.Clock), Log: slog.New(slog.DiscardHandler)})
+	r.maxGrowth = 100 // a tenth of these repositories is less than a frame
 	return r
 }
 

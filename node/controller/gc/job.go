@@ -46,6 +46,8 @@ type job struct {
 	kept *gallery.Collection
 	// refused is why the store may not be defragmented now. It is known only once a run has found scattered data.
 	refused gallery.DefragmentObstacle
+	growth  float64    // collect.Options.Growth
+	writes  *runWrites // of the latest attempt
 
 	progress *schedule.Progress
 }
@@ -66,6 +68,7 @@ func (j *job) run(ctx context.Context) error {
 	}
 	j.epoch = got.Claim.Epoch
 	j.request = got.Asked
+	j.growth = j.allowedGrowth()
 
 	j.progress = j.o.Claims.ShowProgress(ctx, j.key, j.epoch)
 
@@ -129,6 +132,9 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	j.log.Info("collected", "condemned", condemned, "objects", report.Objects, "bytes", report.Bytes, "live", report.Live,
 		"garbage", report.GarbageBytes, "compacted", report.Compacted, "defragmented", report.Defragmented, "more", counted.More,
 		"took", j.o.Clock.Now().Sub(started).Round(time.Millisecond))
+	if counted.Next > 0 && counted.Written > 0 {
+		j.unfinished.Store(j.key, unfinishedRun{j.epoch, counted.Next})
+	}
 	if condemned {
 		return nil, nil
 	}
@@ -144,23 +150,21 @@ const (
 	noWrites
 )
 
-// condemnInAnyMode calls condemn. If that fails because the store is full, it tries again in modes that write less.
+// condemnInAnyMode calls attempt. If that fails because the store is full, it tries again in modes that write less.
 func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) (collect.Report, bool, error) {
 	if j.o.State.View().Repository(j.key).Unsure { // the reindex is failing: see Loop.due
-		return j.condemn(ctx, report, noWrites)
+		return j.attempt(ctx, report, noWrites)
 	}
-	counted, condemned, err := j.condemn(ctx, report, repacking)
-	if errors.Is(err, blobstore.ErrFull) && !j.purging() {
-		j.log.Warn("the store is full: collecting without repacking, using its reserved space")
+	counted, condemned, err := j.attempt(ctx, report, repacking)
+	refused := errors.Is(err, blobstore.ErrFull) || j.writes.refused // a full server may respond with any error
+	if refused && ctx.Err() == nil && !j.purging() {
+		j.log.Warn("the store is full or refuses writes: collecting without repacking, using its reserved space", "error", err)
 		j.refused = gallery.DefragmentNoSpace
-		if counted.Defragmented > 0 {
-			j.fullAt[j.key.Store] = j.o.Clock.Now()
-		}
-		counted, condemned, err = j.condemn(reserve.WithFloorAccess(ctx), report, metadataOnly)
+		counted, condemned, err = j.attempt(reserve.WithFloorAccess(ctx), report, metadataOnly)
 	}
 	if errors.Is(err, blobstore.ErrFull) && !j.purging() && raftclient.ClusterVersion(j.o.State) >= feature.InlineDeletionList {
 		j.log.Warn("the store rejects every write: deleting unreferenced packs first, and updating the index later")
-		counted, condemned, err = j.condemn(ctx, report, noWrites)
+		counted, condemned, err = j.attempt(ctx, report, noWrites)
 	}
 	return counted, condemned, err
 }
@@ -216,14 +220,13 @@ func sparedText(keys []string) string {
 
 // newRun returns a run under the job's lease, and a function that closes it.
 func (j *job) newRun(ctx context.Context, o collect.Options) (_ *collect.Run, end func() error, err error) {
-	o.Repository = j.repo
 	o.TempDir = j.o.TempDir
 	o.Encoder = j.o.Encoder
 	o.Reached = j.reached
 	o.Elsewhere = j
 	o.Progress = j.showProgress
 	writing := repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder, UseCacheReserve: true}
-	if o.Writer, err = j.repo.NewWriter(ctx, writing); err != nil {
+	if o.Writer, err = o.Repository.NewWriter(ctx, writing); err != nil {
 		return nil, nil, err
 	}
 	r, err := collect.New(o)
@@ -247,8 +250,14 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 	}
 	delete(j.idle, j.key)
 	o := collect.Options{Compact: m == repacking && !dry, Accept: open && j.request.Accept, Purge: j.purging()}
+	o.Repository = j.repo.Over(j.writes)
 	if m == repacking {
 		o.Defragment = j
+		o.Growth = j.growth
+		o.Resume = j.cursor(j.o.State.View().Repository(j.key))
+	}
+	if open { // a request covers all current disks
+		o.Resume = min(o.Resume, 1)
 	}
 	r, end, err := j.newRun(ctx, o)
 	if err != nil {
@@ -338,6 +347,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 			Keys:       c.Keys,
 		})
 		if !errors.Is(err, gallery.ErrStaleRepository) {
+			j.writes.proposed = !errors.Is(err, gallery.ErrNotAllowed)
 			return err == nil, err
 		}
 
@@ -389,111 +399,6 @@ func (j *job) reached(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	return j.o.State.View().Index(), nil
-}
-
-// sweep deletes the keys of the pending list, once the state machine permits it.
-func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
-	err := j.requestSweep(ctx, c)
-	if errors.Is(err, gallery.ErrUnavailable) {
-		j.log.Debug("marked objects cannot be deleted yet", "error", err)
-		return schedule.ErrLater
-	}
-	if err != nil {
-		return err
-	}
-
-	if err := j.identity(ctx); err != nil {
-		return err
-	}
-
-	live := stores.Refs(j.o.State.View().Repository(j.key).Segments)
-	n, err := j.delete(ctx, collect.SweepOptions{
-		Repository: j.repo,
-		Claim:      c.Claim,
-		List:       c.List,
-		Segments:   live,
-		Keys:       strings.Fields(c.Keys),
-		Progress:   j.showProgress,
-	})
-	var kept *gallery.Collection
-	if errors.Is(err, collect.ErrList) || errors.Is(err, collect.ErrUnreadable) ||
-		errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would treat a remaining pack as live
-		j.log.Error("leaving unreferenced objects to the next garbage collection", "deleted", n, "error", err)
-		kept, err = j.keptReport(err), nil
-	}
-	if err != nil {
-		if ctx.Err() == nil {
-			j.log.Error("failed to delete some marked objects; retrying", "deleted", n, "error", err)
-		}
-		return err
-	}
-
-	swept := &command.RepositorySwept{Repository: j.key, Epoch: c.Epoch, Claim: j.epoch}
-	if raftclient.ClusterVersion(j.o.State) >= feature.SweepOutcome {
-		swept.Report = kept
-	}
-	if _, err := j.o.Reports.Report(ctx, swept); err != nil {
-		return err
-	}
-	j.kept = kept
-	j.log.Info("garbage collection deleted marked objects", "objects", n)
-
-	if err := collect.DropList(ctx, j.repo, c.Claim, c.List); err != nil {
-		j.log.Info("leaving the deletion list to the next garbage collection", "error", err)
-	}
-	return j.repo.Prune(stores.Refs(j.o.State.View().Repository(j.key).Segments))
-}
-
-// delete runs a sweep, which deletes the objects on a deletion list, and returns their number.
-//
-// If the repository has kept copies or its domain has damage, the list may name packs that are needed: the damage may
-// be newer than the list, or an older release may have written the list without regard to it. So delete first repeats
-// the mark phase, and deletes nothing if that fails. Otherwise it deletes all but the needed packs, and returns
-// collect.ErrUnreadable if any of them had to stay.
-func (j *job) delete(ctx context.Context, o collect.SweepOptions) (n int, err error) {
-	if err := j.retire(ctx); err != nil {
-		return 0, err
-	}
-	s := j.state()
-	if len(s.Partial)+len(s.Damaged)+len(s.Sought)+len(s.Doubtful) == 0 {
-		return collect.Sweep(ctx, o)
-	}
-	r, end, err := j.newRun(ctx, collect.Options{})
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, end()) }()
-	if err := r.Renew(ctx, s); err != nil {
-		if errors.Is(err, collect.ErrUnreadable) {
-			j.reportDamage(ctx, nil)
-		}
-		return 0, err
-	}
-	o.Spare = r.Spares
-	n, err = collect.Sweep(ctx, o)
-	if damaged := r.Report().Damaged; len(damaged) > 0 {
-		j.reportDamage(ctx, damaged)
-	}
-	if spared := r.Report().Spared; err == nil && len(spared) > 0 {
-		err = fmt.Errorf("%w: %s", collect.ErrUnreadable, sparedText(spared))
-	}
-	return n, err
-}
-
-// keptReport returns the last run's report, updated with the sweep's error.
-func (j *job) keptReport(err error) *gallery.Collection {
-	last := j.o.State.View().Repository(j.key).Last
-	if last == nil {
-		return nil
-	}
-	out := *last
-	out.State = gallery.CollectionStopped
-	out.Reason = gallery.CollectionStore
-	out.Message = gallery.ErrorText(j.explain(err))
-	if errors.Is(err, collect.ErrUnreadable) {
-		out.Reason = gallery.CollectionUnreadable
-	}
-	return &out
 }
 
 // reasons maps errors to the reasons that operators see. The first match wins.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"loggia/blobstore/limit"
@@ -38,7 +39,8 @@ type Options struct {
 	Clock    steady.Source
 	Log      *slog.Logger
 
-	Defragment bool // rewrite the scattered parts of current versions
+	Defragment          bool // rewrite the scattered parts of current versions
+	DefragmentVersioned bool // also in a bucket with versioning
 }
 
 // Loop runs this node's share of the region's garbage collection.
@@ -50,14 +52,17 @@ type Loop struct {
 	pace schedule.Pace
 	idle map[gallery.RepositoryKey]*collect.Idle // from the last runs that found nothing to do; jobs run one at a time
 
-	fullAt map[gallery.StoreID]time.Time // when a store last refused the writes of a run that defragmented
+	maxGrowth float64 // unknownCapacityGrowth, except in tests
+	setbacks  map[gallery.StoreID]setback
+	// unfinished maps a repository's key to its latest unfinishedRun.
+	unfinished sync.Map
 }
 
 func New(o Options) *Loop {
-	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
+	l := &Loop{o: o, maxGrowth: unknownCapacityGrowth, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
 	l.sweeps = map[gallery.RepositoryKey]sweepAttempt{}
 	l.idle = map[gallery.RepositoryKey]*collect.Idle{}
-	l.fullAt = map[gallery.StoreID]time.Time{}
+	l.setbacks = map[gallery.StoreID]setback{}
 	l.Loop = schedule.New(schedule.Options{
 		Region: o.Region,
 		State:  o.State,
@@ -104,6 +109,8 @@ func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.
 		return l.pace.Due(r.Key, b.Stored, l.o.Period), true
 	case r.Last.Held():
 		return time.Time{}, false
+	case l.cursor(r) > 0:
+		return r.Last.Ended.Add(min(l.o.Grace, l.o.Period)), true
 	case r.Last.State == gallery.CollectionDryRun && !b.Garbage.IsZero(): // frequent dry runs must not postpone the real run
 		return l.pace.Due(r.Key, b.Garbage, l.o.Period), true
 	}

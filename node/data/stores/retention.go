@@ -7,8 +7,13 @@ import (
 	"loggia/gallery"
 )
 
-// KeepsDeleted asks a store whether deleted objects still take space in it.
-func (c *RepositoryCache) KeepsDeleted(ctx context.Context, id gallery.StoreID) (bool, error) {
+// objectLocker is a store that can tell Object Lock from versioning.
+type objectLocker interface {
+	LocksObjects(context.Context) (bool, error)
+}
+
+// KeepsDeleted asks a store whether deleted objects still take space in it. With ignoreVersioning, only Object Lock counts.
+func (c *RepositoryCache) KeepsDeleted(ctx context.Context, id gallery.StoreID, ignoreVersioning bool) (bool, error) {
 	s, monitored := c.monitored(id)
 	if !monitored {
 		return false, nil
@@ -19,5 +24,8 @@ func (c *RepositoryCache) KeepsDeleted(ctx context.Context, id gallery.StoreID) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
 	defer cancel()
+	if locker, ok := retainer.(objectLocker); ok && ignoreVersioning {
+		return locker.LocksObjects(ctx)
+	}
 	return retainer.KeepsDeleted(ctx)
 }

@@ -170,6 +170,9 @@ func repositorySwept(e *apply.Entry, c *command.RepositorySwept) (*apply.None, e
 			row.Last = gcReport(c.Report, c.Claim)
 			row.Last.Ended = e.Now()
 		}
+		if c.Report != nil && e.Knows(feature.StoppedSweeps) {
+			accounted = 0 // the tombstones explain what the sweep has left
+		}
 	}
 	row.Condemned = nil
 	state.Put(e.Tx, &row)
