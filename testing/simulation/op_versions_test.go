@@ -123,7 +123,9 @@ func (s *sim) newData() []byte {
 			return data
 		}
 	}
-	copy(data[s.rand.IntN(8)<<17:], servetest.Solid(s.rand, 24<<10))
+	part := data[s.rand.IntN(8)<<17:]
+	copy(part, servetest.Mixed(s.rand, 128<<10))
+	copy(part, servetest.Solid(s.rand, 24<<10)) // makes it unique
 	return data
 }
 

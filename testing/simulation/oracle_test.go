@@ -48,6 +48,12 @@ type silentStore struct {
 	hidden  func(key string) bool // false 404s
 	cutting *rand.Rand            // cuts bodies
 	losing  *rand.Rand            // acknowledges writes without storing them
+
+	breakpoint      *breakpoint
+	unknownCapacity bool  // constant
+	limit           int64 // if it is not 0, writes fail with refusal once the store holds that many bytes
+	refusal         error
+	refused         int
 }
 
 type writtenPack struct {
@@ -86,8 +92,13 @@ func kindOf(key string) string {
 }
 
 func (s *silentStore) Put(ctx context.Context, key string, data []byte) error {
+	s.pause(ctx, "put", key)
 	s.o.mu.Lock()
 	defer s.o.mu.Unlock()
+	if s.limit > 0 && s.used() >= s.limit {
+		s.refused++
+		return fmt.Errorf("put %s: %w", key, s.refusal)
+	}
 	switch kindOf(key) {
 	case "":
 		return s.Store.Put(ctx, key, data)
@@ -133,6 +144,7 @@ func (s *silentStore) hides(key string) (hidden bool) {
 }
 
 func (s *silentStore) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
+	s.pause(ctx, "get", key)
 	if s.hides(key) {
 		return nil, fmt.Errorf("get %s: %w", key, blobstore.ErrNotFound)
 	}
@@ -155,6 +167,7 @@ func (s *silentStore) Stat(ctx context.Context, key string) (blobstore.Info, err
 }
 
 func (s *silentStore) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
+	s.pause(ctx, "list", prefix)
 	return s.Store.List(ctx, prefix, after, func(i blobstore.Info) error {
 		if s.hides(i.Key) {
 			return nil
@@ -165,6 +178,7 @@ func (s *silentStore) List(ctx context.Context, prefix, after string, fn func(bl
 
 // Delete checks the invariant: no version needs a chunk that is intact only in this object.
 func (s *silentStore) Delete(ctx context.Context, key string) error {
+	s.pause(ctx, "delete", key)
 	o := s.o
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -87,7 +87,7 @@ func TestUnreadIndexHeals(t *testing.T) {
 	}
 }
 
-// rot is one seed of TestSilentFaults. Region c has two stores.
+// rot is one seed of TestSilentFaults. Region c has two stores, and region b's does not report its capacity.
 type rot struct {
 	*cluster
 	o        *oracle
@@ -95,6 +95,7 @@ type rot struct {
 	disks    *rand.Rand // for the faults of the nodes' own disks
 	versions []*entry
 	serial   int
+	homeOnly bool          // new versions get no further regions
 	damaged  int           // objects
 	timeout  time.Duration // of each call of try
 
@@ -116,7 +117,9 @@ func newRot(t *testing.T, seed uint64) *rot {
 		if m.name == "b2" {
 			return
 		}
-		r.store = faults.New(s.o.newStore(m.region + "/main"))
+		main := s.o.newStore(m.region + "/main")
+		main.unknownCapacity = m.region == "b"
+		r.store = faults.New(main)
 		if m.region == "c" {
 			second := m.conf.Stores[0]
 			second.Name, second.Path = "second", "/second"
@@ -137,7 +140,7 @@ func (s *rot) run() {
 	<-time.After(10 * time.Second)
 	steps := []func(){s.publishNew, s.delete, s.pull, s.pull, s.damage, s.damage, s.damage, s.damageIndex, s.misbehave, s.misbehave,
 		s.retarget, s.retarget, s.retarget, s.retain, s.drainRegion, s.drainStore, s.spread, s.collect, s.collect, s.restart,
-		s.restoreAfterMoves, s.nightlyBuilds}
+		s.restoreAfterMoves, s.nightlyBuilds, s.strikeCollection, s.strikeCollection, s.loseReplacements}
 	for step := 0; step < 30 && !s.t.Failed(); step++ {
 		s.damageRuns()
 		s.damageSegments()
@@ -172,9 +175,10 @@ func (s *rot) try(region, what string, do func(context.Context, *client.Client) 
 }
 
 func (s *rot) publishNew() {
-	d := servetest.Solid(s.r, (2+s.r.IntN(9))<<17)
+	d := servetest.Mixed(s.r, (2+s.r.IntN(9))<<17)
 	if len(s.versions) > 0 && s.r.IntN(3) > 0 {
-		d = servetest.Change(s.r, oneOf(s, s.versions).disk, 1+s.r.IntN(4))
+		change := oneOf(s, []func(*rand.Rand, servetest.Disk, int) servetest.Disk{servetest.Change, servetest.Remix})
+		d = change(s.r, oneOf(s, s.versions).disk, oneOf(s, []int{1, 2, 4, 40}))
 	}
 	_ = s.publish(d, oneOf(s, regions), s.r.IntN(3) > 0)
 }
@@ -202,7 +206,7 @@ func (s *rot) publishAs(id string, d servetest.Disk, home string, everywhere boo
 		}
 		v := v1.Version{Gallery: "g", Image: "i", Name: e.name, Location: home, Disks: []v1.Disk{{LUN: gallery.LUNOS, Disk: u.Disk}}}
 		for _, region := range regions {
-			if region == home || everywhere || s.r.IntN(2) == 0 {
+			if region == home || everywhere || !s.homeOnly && s.r.IntN(2) == 0 {
 				v.TargetRegions = append(v.TargetRegions, v1.TargetRegion{Name: region})
 			}
 		}
@@ -505,6 +509,7 @@ func (s *rot) settle() {
 	s.o.locked(func() {
 		for _, store := range s.o.stores {
 			store.hidden, store.cutting, store.losing = nil, nil, nil
+			store.limit = 0
 		}
 	})
 	for _, id := range s.unfinished {
