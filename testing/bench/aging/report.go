@@ -46,13 +46,17 @@ var rows = []row{
 		value: func(r regionResult) float64 { return float64(r.Oldest.Requests) }},
 	{name: "oldest version, MB", reference: notDefragmented, limit: 1,
 		value: func(r regionResult) float64 { return megabytes(r.Oldest.Bytes) }},
-	{name: "written by GC, MB", reference: notDefragmented, limit: 3.5,
+	{name: "written by GC, MB", reference: notDefragmented,
 		value: func(r regionResult) float64 { return megabytes(r.Written) }},
 	{name: "stored on average, MB", reference: notDefragmented, limit: 1.05,
 		value: func(r regionResult) float64 { return megabytes(r.MeanStored) }},
 	{name: "stored now, MB", reference: notDefragmented, value: func(r regionResult) float64 { return megabytes(r.Stored) }},
 	{name: "runs that defragmented", reference: notDefragmented, value: func(r regionResult) float64 { return float64(r.Rewrites) }},
 }
+
+// writtenLimit is how much garbage collection may write for each build, as a percentage of the disk's stored size. That
+// size is what a download reads from a fresh store.
+const writtenLimit = 15
 
 // sentLimit is how much more the regions may send to each other with defragmentation.
 const sentLimit = 1.02
@@ -84,6 +88,8 @@ func (s stage) print(out io.Writer) error {
 
 func (s stage) judge(v *measure.Verdicts, timed bool) {
 	for _, region := range []string{home, replica} {
+		written := 100 * float64(s.With.Regions[region].Written) / float64(s.Builds) / float64(s.Fresh.Download.Bytes)
+		v.AtMost(fmt.Sprintf("%v, %s: written by GC for each build", s, region), written, writtenLimit, "% of the stored disk")
 		for _, r := range rows {
 			name := fmt.Sprintf("%v, %s: %s", s, region, r.name)
 			base, unit := r.value(regionResult{reads: s.Fresh}), "times a fresh store"

@@ -58,7 +58,7 @@ func newSite(ctx context.Context, o options, dir string, defragment bool, region
 	s := &site{options: o, dir: dir, regions: regions, upkeep: map[string]*upkeep{}, meters: map[string]*meter{}}
 	s.cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: o.loggia, Dir: dir, Regions: []string{control},
 		RTT:      100 * time.Millisecond, // without Networks, it only makes heartbeats rarer
-		LogLevel: "warn", Config: fmt.Sprintf(nodeConfig, defragment, max(o.mib/6, 8))})
+		LogLevel: "warn", Config: fmt.Sprintf(nodeConfig, defragment, max(o.mib/6, 8)), EditConfig: withQuota})
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +74,12 @@ func newSite(ctx context.Context, o options, dir string, defragment bool, region
 		}
 	}
 	return s, nil
+}
+
+// withQuota gives a bucket a known capacity. Otherwise a run could add only a tenth of these small stores, and runs that
+// the benchmark has not requested and does not count would do the rest.
+func withQuota(_, config string) (string, error) {
+	return strings.Replace(config, "s3: {", "s3: {quota: 1TiB, ", 1), nil
 }
 
 func (s *site) close() error {
