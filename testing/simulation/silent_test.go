@@ -175,7 +175,7 @@ func (s *rot) try(region, what string, do func(context.Context, *client.Client) 
 }
 
 func (s *rot) publishNew() {
-	d := servetest.Mixed(s.r, (2+s.r.IntN(9))<<17)
+	d := servetest.Mixed(s.r, (2+s.r.IntN(9))<<17).Padded()
 	if len(s.versions) > 0 && s.r.IntN(3) > 0 {
 		change := oneOf(s, []func(*rand.Rand, servetest.Disk, int) servetest.Disk{servetest.Change, servetest.Remix})
 		d = change(s.r, oneOf(s, s.versions).disk, oneOf(s, []int{1, 2, 4, 40}))

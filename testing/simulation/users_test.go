@@ -123,7 +123,7 @@ func (p *person) work(ctx context.Context) {
 func (p *person) publish(ctx context.Context, cl *client.Client) error {
 	d := p.last
 	if d == nil || p.r.IntN(3) == 0 {
-		d = servetest.Mixed(p.r, (1+p.r.IntN(8))<<19)
+		d = servetest.Mixed(p.r, (1+p.r.IntN(8))<<19).Padded()
 	} else {
 		d = servetest.Change(p.r, d, 1+p.r.IntN(20))
 	}

@@ -105,7 +105,7 @@ func TestFailedDefragmentationDoesNotBlockDeletion(t *testing.T) {
 	if last := r.run(); last.State != gallery.CollectionStopped || last.Defragmented > 0 {
 		t.Fatalf("%+v", last)
 	}
-	r.Publish(agedBuilds+1, servetest.Disk("garbage"))
+	r.Publish(agedBuilds+1, servetest.Solid(servetest.Random(t), 8<<10))
 	r.Remove(agedBuilds + 1)
 	if last := r.run(); last.State != gallery.CollectionDone || last.Obstacle != gallery.DefragmentPostponed || last.GarbageBytes == 0 {
 		t.Errorf("the next run: %+v", last)

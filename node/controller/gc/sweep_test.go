@@ -71,7 +71,6 @@ func TestPackReturnsIfItsReplacementIsLost(t *testing.T) {
 				if row := r.Row(); row.Last.Reason != gallery.CollectionUnreadable || !row.RepairQueued() {
 					t.Errorf("%+v, repair %+v", row.Last, row.Repair)
 				}
-				r.Damaged, _ = r.Row().Suspects() // readers avoid them
 				r.check()
 			})
 		}

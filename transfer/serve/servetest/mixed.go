@@ -35,6 +35,9 @@ func Remix(r *rand.Rand, d Disk, blocks int) Disk {
 	return d
 }
 
+// Padded extends d to whole sectors, which a cluster requires.
+func (d Disk) Padded() Disk { return append(d, make(Disk, -len(d)&511)...) }
+
 func mix(r *rand.Rand, block []byte, dense bool) {
 	kinds := 4
 	if dense {
