@@ -29,7 +29,7 @@ func TestUpgradesPage(t *testing.T) {
 		}
 	}
 	if held < command.CurrentVersion {
-		wantTexts(t, in.on("west", "loggia status"), "(held by "+in.hostPort("west")+" in west)")
+		wantTexts(t, in.on("west", "loggia status"), fmt.Sprint("cluster version ", held, " (held by "))
 	}
 
 	in.on("west", page.take("sed"))
