@@ -130,6 +130,7 @@ func followStolenPage(t *testing.T, way, releasedAgent string) {
 	s.ok(t, "acl", "principal", "create", "alice")
 	alice := s.with("LOGGIA_TOKEN=" + s.ok(t, "token", "create", "alice-laptop"))
 	alice.ok(t, "acl", "role", "assign", "Owner", "alice", "--scope", "/")
+	alice.ok(t, "operator", "backup", in.file("alice.backup"))
 	alice.ok(t, "gallery", "create", "hidden", "--subscription", "lab")
 	alice.ok(t, "host", "add", "lab-host", "--scope", "hidden", "--subscription", "lab")
 	alice.ok(t, "feed", "create", "lab-feed", "--gallery", "hidden", "--subscription", "lab")
@@ -181,7 +182,7 @@ func followStolenPage(t *testing.T, way, releasedAgent string) {
 	// Steps 8 to 10
 	grants, byCaller, _ := strings.Cut(page.take("--since", "2026-12-01", "1d"), "\nloggia")
 	wantTexts(t, in.on("west", grants), "roleAssignments/write", "tokens/write", "joinTokens/write", "lab-host", "mirrors/write", "backups/action")
-	wantTexts(t, in.on("west", "loggia"+byCaller), "roleAssignments/write", "lab-host")
+	wantTexts(t, in.on("west", "loggia"+byCaller), "roleAssignments/write", "backups/action", "lab-host")
 	wantTexts(t, in.on("west", page.take("principal list")), "alice", "berlin-1", "private", "golden/ubuntu", "lab-admin", "lab-host", "lab-feed")
 	s.ok(t, "host", "delete", "lab-host", "--subscription", "lab")
 	in.takeOver(recovery)
