@@ -125,10 +125,10 @@ func TestNewSiteGetsTheVersionsThatMatter(t *testing.T) {
 	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run", "--newest", "3")
 	// A removal undoes an addition, also if it runs twice, and leaves what the region had before.
 	c.ok(t, "version", "update", "g/i/1.0.2", "--regions", "a,b")
-	for _, selection := range []string{"--newest=3", "--released"} {
-		c.ok(t, "replicate", "g/i", "--add-region", "b", selection)
+	for _, selection := range []string{"--released=false", "--released"} {
+		c.ok(t, "replicate", "g/i", "--add-region", "b", "--newest=1", selection)
 		for range 2 {
-			c.ok(t, "replicate", "g/i", "--remove-region", "b", "--allow-removal", selection)
+			c.ok(t, "replicate", "g/i", "--remove-region", "b", "--allow-removal", "--newest=1", selection)
 		}
 		wantAdded("1.0.1 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")
 	}

@@ -38,6 +38,9 @@ func (p *Plan) selectVersions(ctx context.Context, image v1.Image, versions []v1
 			higher++
 		}
 	}
+	if r.Remove && r.Newest == 0 { // scripts rely on --released alone leaving the fallbacks in the region
+		return plain, nil
+	}
 
 	needs, err := p.cl.VersionNeeds(ctx, r.Gallery, image.Name, p.Region)
 	switch {
