@@ -25,7 +25,7 @@ func TestCollectionLeavesRoom(t *testing.T) {
 			s.require(s.within(time.Minute, s.whole))
 			a, b := s.o.stores[0], s.o.stores[1]
 			before := map[*silentStore]int64{a: a.used(), b: b.used()}
-			s.o.locked(func() { a.limit, a.refusal = before[a]*5/4, refusal })
+			s.o.locked(func() { a.limit, a.refusal = before[a]*21/20, refusal }) // the first pack fills it
 			s.collectAll(false)
 			for _, store := range []*silentStore{b, a} {
 				s.awaitMark(store.name[:1])
