@@ -40,7 +40,7 @@ type Options struct {
 
 	Log   io.Writer        // gets one line for each installed version. Optional.
 	Fatal func(error) bool // reports whether an error of the first check ends the run. Optional.
-	Warn  func(error)      // receives the errors that are retried. Optional.
+	Warn  func(error)      // receives the errors that are retried, and ErrForgotten. Optional.
 }
 
 // followState is stored beside the output, so that a restart repeats neither the pull nor a successful hook.
@@ -75,7 +75,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer lock.Close() // does nothing if it is nil
-	f.saved = load(f.sidecar(""), &f.state)
+	f.saved = load(f.sidecar(""), &f.state, f.Warn)
 	return Loop{Check: f.update, Delay: func(error) time.Duration { return f.Interval }, Fatal: f.Fatal, Warn: f.Warn}.Run(ctx)
 }
 

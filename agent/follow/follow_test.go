@@ -115,7 +115,7 @@ func (h *host) options() Options {
 // restart returns a follower that knows only what is in the state file.
 func restart(o Options) *follower {
 	f := &follower{Options: o}
-	f.saved = load(f.sidecar(""), &f.state)
+	f.saved = load(f.sidecar(""), &f.state, f.Warn)
 	return f
 }
 
@@ -277,5 +277,19 @@ func TestHungHook(t *testing.T) {
 				t.Errorf("%s: ended after %s with %v; want %s and %s", tc.name, took, err, tc.ended, tc.want)
 			}
 		})
+	}
+}
+
+func TestUnreadableStateIsNotSilentlyEmpty(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state")
+	var warnings []error
+	for _, next := range []string{"{}", "{", ""} { // at first the file is missing
+		load(path, new(Memory), func(err error) { warnings = append(warnings, err) })
+		if err := os.WriteFile(path, []byte(next), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(warnings) != 1 || !errors.Is(warnings[0], ErrForgotten) {
+		t.Errorf("got %v, want one warning for the corrupt file", warnings)
 	}
 }

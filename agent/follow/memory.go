@@ -208,7 +208,7 @@ func (r revocation) undone(ctx context.Context, cl *client.Client, name Name, v 
 
 // Resolve looks up a version for a command that runs once, with what earlier runs have learned. The memory is a file in
 // dir for each image and client.Target. It is dropped when the addresses lead to another cluster. If dir is empty,
-// nothing is remembered. If the file cannot be saved, the error goes to warn.
+// nothing is remembered. If the file cannot be read or saved, the error goes to warn.
 //
 // Like client.Version, Resolve may return a revoked version that was asked for by its number.
 func Resolve(ctx context.Context, cl *client.Client, name Name, dir string, warn func(error)) (v1.Version, error) {
@@ -218,7 +218,7 @@ func Resolve(ctx context.Context, cl *client.Client, name Name, dir string, warn
 	key := sha256.Sum256([]byte(strings.ToLower(cl.Target() + " " + name.Gallery + "/" + name.Image)))
 	path := filepath.Join(dir, fmt.Sprintf("%x.json", key[:16]))
 	var m Memory
-	saved := load(path, &m)
+	saved := load(path, &m, warn)
 	before := m.Position
 	v, err := m.resolve(ctx, cl, name, path)
 	if before.Cluster != "" && before.Cluster != m.Position.Cluster {
@@ -238,10 +238,18 @@ func Resolve(ctx context.Context, cl *client.Client, name Name, dir string, warn
 	return v, err
 }
 
-// load decodes a state file and returns its text. A missing or corrupt file is an empty state.
-func load(path string, state any) string {
-	text, _ := textinput.ReadFile(path)
-	_ = json.Unmarshal(text, state)
+// ErrForgotten means that a state file exists but is unreadable. Refusing to continue would stop a host's updates for good.
+var ErrForgotten = errors.New("continuing without the releases and revocations that earlier runs have seen")
+
+// load decodes a state file and returns its text. A missing file is an empty state. warn may be nil.
+func load(path string, state any, warn func(error)) string {
+	text, err := textinput.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, state)
+	}
+	if _, absent := os.Stat(path); err != nil && absent == nil && warn != nil {
+		warn(fmt.Errorf("cannot read %s: %w; %w", path, err, ErrForgotten))
+	}
 	return string(text)
 }
 

@@ -97,6 +97,10 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, t
 			return closedOutput || exit.Code(err) == exit.Usage || exit.Code(err) == exit.Denied || errors.Is(err, signing.ErrUntrusted)
 		},
 		Warn: func(err error) {
+			if errors.Is(err, follow.ErrForgotten) {
+				fmt.Fprintf(ui.Err, "%swarning: %s\n", journal.Prefix(ui.Err, slog.LevelWarn), output.ErrorText(err))
+				return
+			}
 			fmt.Fprintf(ui.Err, "%swarning: %s; retrying in %s\n", journal.Prefix(ui.Err, slog.LevelWarn),
 				output.ErrorText(err), textinput.FormatDuration(flags.interval))
 		},

@@ -3,6 +3,7 @@ package trust
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -92,6 +93,10 @@ func (o *Options) Verify(ctx context.Context, cl *client.Client, n []string, v v
 // ResolveForHost looks up a version that this machine will use. It refuses older state than an earlier command has seen.
 func ResolveForHost(ctx context.Context, cl *client.Client, n []string, region string, log io.Writer) (v1.Version, error) {
 	warn := func(err error) {
+		if errors.Is(err, follow.ErrForgotten) {
+			fmt.Fprintf(log, "warning: %v\n", err)
+			return
+		}
 		fmt.Fprintf(log, "warning: later commands will not remember the releases and revocations that this one has seen: %v; "+
 			"set XDG_STATE_HOME to a writable directory\n", err)
 	}
