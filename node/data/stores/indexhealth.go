@@ -110,7 +110,7 @@ func (h IndexHealth) ofCache() (out []v1.Problem) {
 				Node:    self.Address,
 				Region:  string(h.Region),
 				Detail:  fmt.Sprintf("node %s %s of store %s", node, p, store.Path()),
-				Advice:  "Wait. Until then, its readers get their data from other nodes or must try again.",
+				Advice:  "Wait. Until then, other nodes take its work, or that work waits.",
 			}, fmt.Sprint(r.key)))
 		}
 	}
