@@ -114,10 +114,12 @@ func (h IndexHealth) ofCache() (out []v1.Problem) {
 			}, fmt.Sprint(r.key)))
 		}
 	}
+	room, known := h.Repos.indexes.Room(h.Repos.o.Cache)
+	sidelined := room < minIndexRoom && h.Repos.SubstituteForAll() != "" // it may never have tried to write
 	var detail string
 	if failed != nil {
 		detail = "cannot write to its index cache: " + failure.Detailed(failed)
-	} else if room, known := h.Repos.indexes.Room(h.Repos.o.Cache); known && (used > 4*room || room < minIndexRoom && h.Repos.SubstituteForAll() != "") {
+	} else if known && (used > 4*room || sidelined) {
 		detail = fmt.Sprintf("has %d MiB of segments in its index cache, and room for only %d MiB more", used>>20, room>>20)
 	}
 	if detail != "" {
