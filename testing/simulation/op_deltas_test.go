@@ -17,7 +17,12 @@ func init() {
 // publishRebuild publishes a version that resembles another, and pulls it with that one as the seed. The other tenant
 // then gets a role on the new version alone, so it must not receive deltas.
 func (s *sim) publishRebuild(base version) {
-	v := s.newVersion(s.galleryOf(base), base.image, base.regions[0], rebuilt(base.data))
+	data := rebuilt(base.data)
+	if half := len(data) / 2; s.oneIn(2) { // an update that leaves the old files on the disk
+		copy(data[half:], data[:half])
+		copy(data, base.data[:half])
+	}
+	v := s.newVersion(s.galleryOf(base), base.image, base.regions[0], data)
 	v.regions, v.encrypted = base.regions, base.encrypted
 	s.publishVersion(v)
 	if s.model[v.id] == nil {

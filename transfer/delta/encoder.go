@@ -3,6 +3,7 @@ package delta
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
@@ -26,6 +27,8 @@ func (e *Encoder) Encode(ctx context.Context, dst []byte, index *Index, base Rea
 		return nil, fmt.Errorf("%w: %d bytes for chunks of %d bytes", ErrLimit, len(plain), totalLength(refs))
 	}
 	similar, common := index.similar(plain)
+	// A receiver whose copy of the base has changed asks for chunks of the base. They cannot be in its dictionary.
+	similar = slices.DeleteFunc(similar, func(ref chunk.Ref) bool { return slices.Contains(refs, ref) })
 	if float64(common) < e.MinSimilarity*float64(len(plain)) {
 		return dst, nil
 	}

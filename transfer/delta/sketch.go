@@ -4,7 +4,7 @@ import "slices"
 
 // Sketches only guide the encoder. They are not part of the format and may change.
 const (
-	sketchSize      = 8
+	maxSketch       = 32
 	windowBytes     = 32
 	sampleLimit     = 1 << (64 - 8) // a window is sampled if its hash is lower: 1 in 256
 	fingerprintBits = 40
@@ -21,14 +21,14 @@ var gear = func() (table [256]uint64) {
 	return table
 }()
 
-// sketch returns up to 8 fingerprints of a chunk, in buf: that of the first sampled window in each eighth of the chunk.
+// sketch returns up to len(buf) fingerprints of a chunk, in buf: that of the first sampled window in each equal part.
 // It therefore reads little of the chunk, and data that contains a given fraction of the chunk has about the same
 // fraction of its fingerprints.
-func sketch(buf *[sketchSize]uint64, data []byte) []uint64 {
+func sketch(buf []uint64, data []byte) []uint64 {
 	found := buf[:0]
 	// A chunk that is short or mostly zeros needs a second pass, which skips nothing.
-	for _, stride := range []int{len(data) / sketchSize, 0} {
-		for at := 0; len(found) < sketchSize; at = max(at, len(found)*stride) {
+	for _, stride := range []int{len(data) / len(buf), 0} {
+		for at := 0; len(found) < len(buf); at = max(at, len(found)*stride) {
 			fingerprint, n := nextSample(data[at:])
 			at += n
 			if n == 0 {

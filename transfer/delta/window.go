@@ -2,13 +2,11 @@ package delta
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 
-	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 )
 
@@ -24,8 +22,8 @@ type Disk struct {
 	Root  manifest.Root
 }
 
-// Window is the spans from First up to, but not including, End. Chunks are matched within their window, which bounds
-// the memory for disks of any size.
+// Window is the spans from First up to, but not including, End. The new chunks of a window share an Index, which
+// bounds the memory for disks of any size. Their base chunks may lie outside it.
 type Window struct{ First, End int64 }
 
 // Windows divides all spans into one or more consecutive windows. It reads no leaves. It returns ErrBase if the disks
@@ -33,8 +31,11 @@ type Window struct{ First, End int64 }
 func Windows(ctx context.Context, base, target Disk) ([]Window, error) {
 	windows := []Window{{0, math.MaxInt64}}
 	var chunks, spans int64
-	err := changedSpans(ctx, base, target, windows[0], func(span int64, before, after manifest.SpanRef) error {
-		n := max(before.Count, after.Count)
+	err := eachSpan(ctx, base, target, windows[0], func(p spanPair) {
+		if !p.changed() {
+			return
+		}
+		span, n := p.span, p.chunks()
 		if spans > 0 && chunks+n > windowChunks || spans == windowSpans {
 			windows[len(windows)-1].End = span
 			windows = append(windows, Window{span, math.MaxInt64})
@@ -43,13 +44,12 @@ func Windows(ctx context.Context, base, target Disk) ([]Window, error) {
 		}
 		chunks = chunks + n
 		spans = spans + 1
-		return nil
 	})
 	return windows, err
 }
 
-// changedSpans calls fn for each span of w whose leaves differ. A disk that has no leaf there gives the zero SpanRef.
-func changedSpans(ctx context.Context, base, target Disk, w Window, fn func(span int64, before, after manifest.SpanRef) error) error {
+// eachSpan calls fn for each span of w in which one of the disks has a leaf.
+func eachSpan(ctx context.Context, base, target Disk, w Window, fn func(spanPair)) error {
 	if base.Root.Params != target.Root.Params {
 		return fmt.Errorf("%w: it was chunked with other parameters", ErrBase)
 	}
@@ -81,47 +81,6 @@ func changedSpans(ctx context.Context, base, target Disk, w Window, fn func(span
 				here[i] = ref
 			}
 		}
-		if here[0].ID != here[1].ID {
-			if err := fn(span, here[0], here[1]); err != nil {
-				return err
-			}
-		}
+		fn(spanPair{span, here[0], here[1]})
 	}
-}
-
-// replaced lists, in disk order, the chunks that the base has in the changed spans of w and the target does not.
-func replaced(ctx context.Context, base, target Disk, w Window) (refs []chunk.Ref, err error) {
-	seen := map[uint32]struct{}{} // keyed by id prefix; a collision only loses a candidate
-	visit := func(d Disk, ref manifest.SpanRef, collect bool) error {
-		if ref.ID.IsZero() {
-			return nil
-		}
-		leaf, err := manifest.ReadLeaf(ctx, d.Nodes, d.Root, ref)
-		if err != nil {
-			return err
-		}
-		for _, e := range leaf.Entries {
-			key := binary.LittleEndian.Uint32(e.ID[:])
-			if _, ok := seen[key]; ok || e.Hole() || len(seen) == 2*windowChunks {
-				continue
-			}
-			seen[key] = struct{}{}
-			if collect && e.Length <= maxBaseBytes && len(refs) < windowChunks {
-				refs = append(refs, chunk.Ref{ID: e.ID, Length: e.Length})
-			}
-		}
-		return nil
-	}
-
-	err = changedSpans(ctx, base, target, w, func(_ int64, _, after manifest.SpanRef) error {
-		return visit(target, after, false)
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	err = changedSpans(ctx, base, target, w, func(_ int64, before, _ manifest.SpanRef) error {
-		return visit(base, before, true)
-	})
-	return refs, err
 }

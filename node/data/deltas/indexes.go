@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxIndexes is the number of indexes in memory, complete or not. Each takes at most 13 MiB, and 4 MiB more while
+	// maxIndexes is the number of indexes in memory, complete or not. Each takes at most 14 MiB, and 4 MiB more while
 	// it is built. Complete ones are also in the cache.
 	maxIndexes = 2
 	// maxPairs is the number of pairs of disks whose windows are remembered.
@@ -54,6 +54,7 @@ func (x *indexes) setWindows(pair digest.Digest, windows []delta.Window) {
 type heldIndex struct {
 	key   digest.Digest
 	index *delta.Index // being built; guarded by the Engine's lock for key
+	clock searchClock  // guarded like index
 
 	// Guarded by indexes.mu.
 	complete *delta.Index
@@ -175,9 +176,9 @@ func (s *sending) buildIndex(ctx context.Context, span int64, deadline time.Time
 // step starts an index or extends it.
 func (s *sending) step(ctx context.Context, h *heldIndex, window delta.Window) (err error) {
 	if h.index != nil {
-		err = h.index.Step(ctx, chunkReader{s.engine, s.BaseView})
+		err = h.clock.step(ctx, h.index, chunkReader{s.engine, s.BaseView}, s.engine.o.Mode)
 	} else {
-		h.index, err = delta.NewIndex(ctx, s.base, s.disk, window)
+		h.index, err = s.newIndex(ctx, window)
 	}
 	if err != nil || !h.index.Complete() {
 		return err

@@ -1,0 +1,66 @@
+package deltas
+
+import (
+	"context"
+	"errors"
+	"math"
+	"testing"
+	"time"
+
+	"loggia/internal/deltapolicy"
+	"loggia/testing/harness/bubble"
+	"loggia/transfer/chunk"
+	"loggia/transfer/delta"
+)
+
+type readerFunc func(dst []byte) error
+
+func (f readerFunc) ReadChunks(_ context.Context, _ []chunk.Ref, dst []byte) error { return f(dst) }
+
+func TestSearchEndsWhenItCannotSaveTime(t *testing.T) {
+	trees := &countedTrees{nodes: map[chunk.ID][]byte{}}
+	base, disk := trees.add(t, "disk", 140), trees.add(t, "disk", 170) // the search has 3 steps
+	for name, c := range map[string]struct {
+		mode         string
+		first, later time.Duration
+		err          error
+		steps        int
+	}{
+		"a near store":            {deltapolicy.Auto, time.Millisecond, time.Second, nil, 3},
+		"a distant store":         {deltapolicy.Auto, 200 * time.Millisecond, 0, nil, 1},
+		"a store that slows down": {deltapolicy.Auto, time.Millisecond, 3 * time.Second, nil, 2},
+		"forced deltas":           {deltapolicy.Always, time.Second, 3 * time.Second, nil, 3},
+		"damage":                  {deltapolicy.Always, 0, 0, errors.New("bad frame"), 1},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			steps, delay := 0, c.first
+			store := readerFunc(func([]byte) error {
+				time.Sleep(delay)
+				steps, delay = steps+1, c.later
+				return c.err
+			})
+			var clock searchClock
+			index, err := delta.NewIndex(t.Context(), base, disk, delta.Window{End: math.MaxInt64})
+			for err == nil && !index.Complete() {
+				err = clock.step(t.Context(), index, store, c.mode)
+			}
+			if err != nil || steps != c.steps {
+				t.Errorf("%s: %d steps, want %d; %v", name, steps, c.steps, err)
+			}
+		})
+	}
+}
+
+func TestDamageOutsideTheWindowLeavesANarrowIndex(t *testing.T) {
+	trees := &countedTrees{nodes: map[chunk.ID][]byte{}}
+	s := &sending{base: trees.add(t, "disk", 2), disk: trees.add(t, "disk", 3)}
+	shared := trees.add(t, "disk", 1).Root.Top
+	trees.nodes[shared][20]++
+	window := delta.Window{End: math.MaxInt64}
+	if _, err := delta.NewIndex(t.Context(), s.base, s.disk, window); err == nil {
+		t.Fatal("the search did not read the damaged leaf")
+	}
+	if _, err := s.newIndex(t.Context(), window); err != nil {
+		t.Error(err)
+	}
+}
