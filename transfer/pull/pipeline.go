@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -85,12 +86,14 @@ func (p *puller) readLeaves(ctx context.Context, nodes manifest.Getter, spans ch
 type streamed struct {
 	NodeReader
 	onNode manifest.PutFunc // may be nil
+	bytes  *atomic.Int64
 }
 
-func (p *puller) streamed(r NodeReader) streamed { return streamed{r, p.o.Nodes} }
+func (p *puller) streamed(r NodeReader) streamed { return streamed{r, p.o.Nodes, &p.manifest} }
 
 func (s streamed) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	b, err := s.Next()
+	s.bytes.Add(int64(len(b)))
 	switch {
 	case errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("%w: the manifest is truncated", ErrVerification)

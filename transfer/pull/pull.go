@@ -60,8 +60,13 @@ type Progress struct {
 	Wire    int64 // stored bytes that were fetched
 	Direct  int64 // the part of Wire that was read directly from the store
 	Deltas  int64 // the part of Wire that was deltas
-	Shared  int64 // the part of Seeded that shares its blocks with the seed, and so takes no new space
+
+	Manifest int64 // bytes of the manifest that were fetched, which Wire leaves out
+	Shared   int64 // the part of Seeded that shares its blocks with the seed, and so takes no new space
 }
+
+// Received returns all bytes that came over the network: frames, deltas and the manifest.
+func (p Progress) Received() int64 { return p.Wire + p.Manifest }
 
 // Done returns the number of guest bytes that are complete.
 func (p Progress) Done() int64 { return p.Resumed + p.Seeded + p.Fetched }
@@ -153,7 +158,7 @@ type puller struct {
 	cloneAlign int64    // alignment of cloned ranges; 0 if the pull does not clone
 	uncached   *os.File // the output, for reads that bypass the page cache; may be nil
 
-	resumed, seeded, shared, fetched, wire, direct atomic.Int64
+	resumed, seeded, shared, fetched, wire, direct, manifest atomic.Int64
 
 	progressMu sync.Mutex // serializes calls of Options.Progress
 }
@@ -203,6 +208,7 @@ func (p *puller) progress() Progress {
 		Wire:    p.wire.Load(),
 		Direct:  p.direct.Load(),
 	}
+	out.Manifest = p.manifest.Load()
 	out.Shared = min(p.shared.Load(), out.Seeded)
 	if p.deltas != nil {
 		out.Deltas = p.deltas.wire.Load()

@@ -103,7 +103,8 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 
 	// If the manifest cannot be saved, the next download only has to chunk its seed again.
 	_ = nodes.Keep(ctx, d.manifests, manifestKey(root), root)
-	log.Info("downloaded", "wire", printable.Size(p.Wire), "deltas", printable.Size(p.Deltas), "reused", printable.Size(p.Seeded+p.Resumed),
+	log.Info("downloaded", "wire", printable.Size(p.Received()), "deltas", printable.Size(p.Deltas),
+		"reused", printable.Size(p.Seeded+p.Resumed),
 		"shared", printable.Size(p.Shared), "took", time.Since(began).Round(10*time.Millisecond))
 	return nil
 }

@@ -23,7 +23,10 @@ import (
 	"loggia/cmd/loggia/workflow/trust"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/deltapolicy"
 	"loggia/internal/printable"
+	"loggia/transfer/pull"
 )
 
 // appName splits GALLERY/APP[/VERSION] into n parts, and adds the @ that marks an application in the API.
@@ -202,7 +205,7 @@ func publishApp(env *cli.Env, cmd *cobra.Command, cl *client.Client, file string
 }
 
 func appPull(env *cli.Env) *cobra.Command {
-	var out, region string
+	var out, region, seed, deltas string
 	var config bool
 	cmd := &cobra.Command{
 		Use:   "pull GALLERY/APP/VERSION",
@@ -212,6 +215,9 @@ func appPull(env *cli.Env) *cobra.Command {
 
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output")
+	f.StringVar(&seed, "seed", "", "older local package to reuse data from; may be the output file")
+	f.StringVar(&deltas, "deltas", deltapolicy.Auto,
+		"compress new data against similar data in the seed: auto (on slow links), always or never")
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
 	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
 	_ = cmd.MarkFlagRequired("output")
@@ -222,6 +228,10 @@ func appPull(env *cli.Env) *cobra.Command {
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[0], 3)
+		if err != nil {
+			return err
+		}
+		mode, err := deltaMode(deltas, seed)
 		if err != nil {
 			return err
 		}
@@ -238,9 +248,30 @@ func appPull(env *cli.Env) *cobra.Command {
 		if config {
 			which = gallery.LUNConfig
 		}
-		_, err = download.Disk(cmd.Context(), env.UI, cl, v,
-			download.Options{Disk: param.DiskName(which), Out: out, Stdout: env.UI.Out, Format: as})
+		_, err = download.Disk(cmd.Context(), env.UI, cl, v, download.Options{
+			Disk:       param.DiskName(which),
+			Out:        out,
+			Stdout:     env.UI.Out,
+			Format:     as,
+			Seed:       seed,
+			SeedIsBlob: true,
+			Deltas:     mode,
+		})
 		return err
 	})
 	return cmd
+}
+
+func deltaMode(deltas, seed string) (pull.DeltaMode, error) {
+	switch {
+	case deltas == deltapolicy.Auto:
+		return pull.DeltasAuto, nil
+	case deltas == deltapolicy.Never:
+		return pull.DeltasNever, nil
+	case deltas != deltapolicy.Always:
+		return 0, clierr.Usagef("--deltas %q: must be auto, always or never", deltas)
+	case seed == "":
+		return 0, clierr.Usagef("--deltas=always needs --seed: deltas are made against an older package")
+	}
+	return pull.DeltasAlways, nil
 }

@@ -82,7 +82,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 				Version: v.Name,
 				Data:    p.Total,
 				Fetched: p.Fetched,
-				Wire:    p.Wire,
+				Wire:    p.Received(),
 				Reused:  p.Seeded,
 				Shared:  p.Shared,
 				Resumed: p.Resumed,

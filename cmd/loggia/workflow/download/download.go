@@ -33,10 +33,11 @@ type Options struct {
 	Format imagefile.Output
 	NoSync bool
 
-	Seed      string // an older image whose data is reused; "" for none
-	SeedInput imagefile.Input
-	Deltas    pull.DeltaMode
-	Direct    DirectMode
+	Seed       string // an older image whose data is reused; "" for none
+	SeedInput  imagefile.Input
+	SeedIsBlob bool // the seed is a package, whose bytes are used as they are
+	Deltas     pull.DeltaMode
+	Direct     DirectMode
 
 	Progress func(pull.Progress) // optional
 }
@@ -78,7 +79,7 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 	var older *localimage.Disk
 	var closeSeed func()
 	if o.Seed != "" {
-		s, err := imagefile.OpenSeed(ctx, log, o.Seed, o.SeedInput, o.Disk)
+		s, err := o.openSeed(ctx, log)
 		if err != nil {
 			return p, remedy.Errorf("%s: %w", remedy.Seed, err)
 		}
@@ -111,7 +112,7 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 				Done:     p.Done(),
 				Total:    p.Total,
 				Complete: p.Total == 0,
-				Note:     printable.Size(p.Wire) + " fetched",
+				Note:     printable.Size(p.Received()) + " fetched",
 			}.WithRate(started))
 			if o.Progress != nil {
 				o.Progress(p)
@@ -123,7 +124,7 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 		opts.Seed = older
 		opts.SeedDone = closeSeed
 		opts.Known = localimage.KnownChunks(older.CacheKey())
-		if o.Out != imagefile.Stdio && !older.Image.Unpacked { // sharing with a temporary file saves nothing
+		if o.Out != imagefile.Stdio && (o.SeedIsBlob || !older.Image.Unpacked) { // sharing with a temporary file saves nothing
 			opts.SeedFile = diskformat.MapFile(older.Disk)
 		}
 	}
@@ -153,13 +154,20 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 	return p, nil
 }
 
+func (o Options) openSeed(ctx context.Context, log progress.Log) (localimage.Disk, error) {
+	if o.SeedIsBlob {
+		return localimage.OpenBlob(o.Seed)
+	}
+	return imagefile.OpenSeed(ctx, log, o.Seed, o.SeedInput, o.Disk)
+}
+
 func (o Options) logSummary(log progress.Log, p pull.Progress, direct *client.Direct, took time.Duration) {
-	wire := printable.Size(p.Wire) + " on the wire"
+	wire := printable.Size(p.Received()) + " on the wire"
 	if p.Deltas > 0 {
 		wire += ", " + printable.Size(p.Deltas) + " of it as deltas"
 	}
 	if direct != nil && (p.Direct > 0 || o.Direct == DirectAlways) {
-		wire += ": " + printable.Size(p.Direct) + " directly from the store, " + printable.Size(p.Wire-p.Direct) + " through the node"
+		wire += ": " + printable.Size(p.Direct) + " directly from the store, " + printable.Size(p.Received()-p.Direct) + " through the node"
 	}
 	reused := printable.Size(p.Seeded) + " reused"
 	if p.Shared > 0 {
