@@ -223,6 +223,10 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 			out.SentLocally = p.Stored
 		}
 		if p.Attempts == 0 { // created by the upload
+			if disk != nil && disk.Origin == p.Key.Region { // the row counts the data of the bases as sent
+				reused := min(disk.Deduplicated, out.Sent)
+				out.Have, out.Sent = out.Have+reused, out.Sent-reused
+			}
 			out.SentLocally = out.Sent
 		}
 		return out
