@@ -13,6 +13,7 @@ import (
 	"loggia/node/controller/backup"
 	"loggia/node/controller/importer"
 	"loggia/node/controller/mirror"
+	"loggia/node/data/bases"
 	"loggia/node/data/download"
 	"loggia/node/data/usage"
 	"loggia/node/links"
@@ -123,6 +124,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Nodes: n.roster,
 		Clock: n.clock,
 	}
+	manifests := &bases.InStores{State: n.machine}
 	p.services = service.New(service.Options{
 		State:         p.observed,
 		Reads:         n.reads,
@@ -138,11 +140,13 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Activity:      n.activity,
 		Downloads:     n.activityPeers(),
 		Destinations:  n.activityDestinations(),
+		Manifests:     manifests,
 	})
 	if p.region, err = n.newRegional(p.rights, p.services, keys, live); err != nil {
 		return nil, err
 	}
 	p.observed.Stores = p.region.repos // set late, because the repositories depend on the services
+	manifests.Repos = p.region.repos
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
 	n.reader = p.region.reader
 	n.meterStores(p)

@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/audit"
 	"loggia/api/respond"
+	"loggia/api/sample"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -55,7 +56,7 @@ func (h *Handler) reply(w http.ResponseWriter, r *http.Request, u v1.Upload, err
 
 // CreateUpload serves POST /v1/uploads.
 func (h *Handler) CreateUpload(w http.ResponseWriter, r *http.Request) {
-	var in v1.UploadRequest
+	in := v1.UploadRequest{Sample: r.Header.Get(sample.Header)}
 	err := respond.Decode(w, r, &in)
 	var u v1.Upload
 	if err == nil {
@@ -66,7 +67,7 @@ func (h *Handler) CreateUpload(w http.ResponseWriter, r *http.Request) {
 
 // ResumeUpload serves POST /v1/uploads/{id}/open.
 func (h *Handler) ResumeUpload(w http.ResponseWriter, r *http.Request) {
-	var in v1.UploadRequest
+	in := v1.UploadRequest{Sample: r.Header.Get(sample.Header)}
 	err := respond.Decode(w, r, &in)
 	if err == nil && in.ID != r.PathValue("id") {
 		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must match the id in the path"}

@@ -92,6 +92,7 @@ type publishing struct {
 	*Remote  // nil until the upload was opened for the first time
 	upload   v1.Upload
 	closed   error // why the last attempt could not open the upload
+	hadBase  bool
 	moved    atomic.Bool
 	progress backoff.ProgressTimeout
 
@@ -126,6 +127,7 @@ func (p *publishing) once(ctx context.Context, src publish.Source, o publish.Opt
 	case err != nil:
 		return res, err
 	}
+	res.HadBase = p.hadBase
 	commit := v1.UploadCommit{Root: res.Root.String()}
 	if !res.SHA256.IsZero() {
 		commit.SHA256 = res.SHA256.String()
@@ -140,7 +142,10 @@ func (p *publishing) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	if p.closed != nil {
 		return p.closed
 	}
-	return p.Remote.Known(ctx, fn)
+	return p.Remote.Known(ctx, func(id chunk.ID) error {
+		p.hadBase = p.upload.Stored == 0
+		return fn(id)
+	})
 }
 
 // Send implements publish.Remote. It reports overload and timeouts to the window that limits the concurrent requests.

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"loggia/api/sample"
 	"loggia/api/v1"
 	"loggia/internal/inflight"
 	"loggia/transfer/chunk"
@@ -19,7 +20,14 @@ import (
 // OpenUpload creates an upload of one disk on the current node, or returns the existing one with that id.
 func (c *Client) OpenUpload(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	var out v1.Upload
-	return out, c.do(ctx, call{method: post, path: "/v1/uploads", in: r, out: &out, slow: slowCall})
+	return out, c.do(ctx, call{method: post, path: "/v1/uploads", header: sampleHeader(r.Sample), in: r, out: &out, slow: slowCall})
+}
+
+func sampleHeader(value string) map[string]string {
+	if value == "" {
+		return nil
+	}
+	return map[string]string{sample.Header: value}
 }
 
 // Upload returns the state of an upload.
@@ -30,7 +38,8 @@ func (c *Client) Upload(ctx context.Context, id string) (v1.Upload, error) {
 // ResumeUpload moves an upload to the current node.
 func (c *Client) ResumeUpload(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	var out v1.Upload
-	return out, c.do(ctx, call{method: post, path: escape("v1", "uploads", r.ID, "open"), in: r, out: &out, pin: true, slow: slowCall})
+	path := escape("v1", "uploads", r.ID, "open")
+	return out, c.do(ctx, call{method: post, path: path, header: sampleHeader(r.Sample), in: r, out: &out, pin: true, slow: slowCall})
 }
 
 // CommitUpload completes an upload, and the response names its disk. It is idempotent.

@@ -53,6 +53,6 @@ func (c *Client) Cost(ctx context.Context, q v1.CostQuery) (v1.Cost, error) {
 
 // Estimate says what a change of a version would transfer, and changes nothing.
 func (c *Client) Estimate(ctx context.Context, g, i, v string, r v1.EstimateRequest) (out v1.Estimate, err error) {
-	err = c.do(ctx, call{method: post, path: versionPath(g, i, v, "estimate"), in: r, out: &out})
+	err = c.do(ctx, call{method: post, path: versionPath(g, i, v, "estimate"), header: sampleHeader(r.Sample), in: r, out: &out})
 	return out, err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"loggia/api/resource"
+	"loggia/api/sample"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -74,6 +75,7 @@ func (h *Handler) EstimateVersion(r *http.Request, in v1.EstimateRequest) (out v
 	if err != nil {
 		return out, err
 	}
+	in.Sample = r.Header.Get(sample.Header)
 	return h.s.Usage.Estimate(r.Context(), ref, func(row *gallery.ImageVersion) error {
 		row.Location = cmp.Or(gallery.RegionName(in.Location), row.Location)
 		return patchVersion(row, in.VersionPatch)

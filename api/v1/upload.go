@@ -20,6 +20,8 @@ type UploadRequest struct {
 	EncryptionSet string `json:"encryptionSet,omitempty" omitted:"for the default encryption"`
 	// Location is the home region that the target will have, if that is not the node's. Its quotas apply.
 	Location string `json:"location,omitempty"`
+	// Sample is the header Loggia-Sample: some chunks of the disk, by which the node chooses bases. It is optional.
+	Sample string `json:"-"`
 }
 
 // Upload is the state of a disk upload.

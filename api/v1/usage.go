@@ -80,6 +80,8 @@ type EstimateRequest struct {
 	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id; of a new version
 	// Bytes gives, by region, what the client found to be missing there. It replaces the server's upper bound.
 	Bytes map[string]int64 `json:"bytes,omitempty"`
+	// Sample is as in UploadRequest. With it, the bases may belong to other definitions.
+	Sample string `json:"-"`
 }
 
 // Estimate is the result of a dry run.
@@ -98,7 +100,7 @@ type RegionEstimate struct {
 	UpperBound     bool   `json:"upperBound,omitempty"` // Bytes and Seconds ignore deduplication or deltas
 	// Seconds is the transfer time under the bandwidth limits. It is absent if none applies.
 	Seconds *float64 `json:"seconds,omitempty"`
-	Bases   []string `json:"bases,omitempty"` // the newest versions of the definition that the region has
+	Bases   []string `json:"bases,omitempty"` // the versions in the region that are likeliest to share data
 
 	SpaceNeeded int64 `json:"spaceNeeded,omitempty"` // bytes that the missing replicas take in the region's stores
 	// SpaceFree is what those stores can still take, by their last reports. It is absent if one cannot tell.

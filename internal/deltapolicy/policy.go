@@ -83,6 +83,14 @@ func (p *Policy) Deltas() bool {
 	return p.deltas
 }
 
+// Abandon turns deltas off for the rest of the transfer.
+func (p *Policy) Abandon() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.abandoned = true
+	p.switchTo(false)
+}
+
 // Request is one request to a sender that can make deltas.
 type Request struct {
 	Deltas bool // whether to ask for them

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/api/audit"
 	"loggia/api/resource"
+	"loggia/api/sample"
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/data/bases"
 )
-
-// estimateBases is the number of versions that an estimate deduplicates against, as an upload does.
-const estimateBases = 3
 
 // Estimate says what a change of a version would transfer. If the version does not exist, its disks are assumed to be
 // uploaded to the caller's region. change applies the patch of the request.
@@ -60,6 +60,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 	}
 
 	encryptionSet := cmp.Or(row.EncryptionSetID(gallery.LUNOS), request.EncryptionSet)
+	manifests := bases.Remembering(s.o.Manifests) // most regions have the same candidates
 	var sources []gallery.RegionName
 	for i := range out.Regions {
 		e := &out.Regions[i]
@@ -85,7 +86,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 
 		e.Bytes = missing
 		e.UpperBound = old != nil
-		e.Bases = s.basesIn(ctx, v, ref.ImageRef, encryptionSet, region, e.Upload)
+		e.Bases = s.basesIn(ctx, v, ref, encryptionSet, e, manifests, sample.Parse(request.Sample))
 		if n, ok := request.Bytes[e.Region]; n < 0 {
 			return out, errorf(gallery.ErrInvalid, "bytes: %d for region %s must not be negative", n, region)
 		} else if ok {
@@ -152,30 +153,31 @@ func missingBytes(v *state.View, row *gallery.ImageVersion, region gallery.Regio
 	return bytes, complete
 }
 
-// basesIn names the newest readable versions in a region that have the same encryption set, and so can share data.
-// An upload shares data only within one store, which is that of the newest such version that it can write to.
-func (s *Usage) basesIn(ctx context.Context, v *state.View, image gallery.ImageRef, encryptionSet string,
-	region gallery.RegionName, upload bool) (names []string) {
+// basesIn names the bases in a region: readable versions that have the same encryption set, and so can share data.
+// An upload shares data only within one store, which is that of the likeliest such version that it can write to.
+func (s *Usage) basesIn(ctx context.Context, v *state.View, ref gallery.VersionRef, encryptionSet string,
+	e *v1.RegionEstimate, manifests bases.Manifests, points sample.Sample) (names []string) {
+	ctx = audit.Detached(ctx) // the caller did not ask for the candidates
+	region, node := gallery.RegionName(e.Region), resource.CallerOf(ctx).Node
 	var chosen gallery.StoreID
-	for _, base := range slices.Backward(v.Versions(image)) {
-		if _, complete := missingBytes(v, base, region); !complete ||
-			!strings.EqualFold(base.EncryptionSetID(gallery.LUNOS), encryptionSet) {
-			continue
+	choice := bases.Choice{State: v, Target: ref, Usable: func(base *gallery.ImageVersion, _ gallery.VersionDisk) bool {
+		_, complete := missingBytes(v, base, region)
+		if !complete || !strings.EqualFold(base.EncryptionSetID(gallery.LUNOS), encryptionSet) {
+			return false
 		}
-		if s.o.Access.Allowed(ctx, versionTypeOf(image)+"/read", base.Scope(), base.Ref.String()) != nil {
-			break
+		if store := uploadStoreBeside(v, base, region, node); e.Upload && (store == "" || store != cmp.Or(chosen, store)) {
+			return false
 		}
-		if upload {
-			store := uploadStoreBeside(v, base, region, resource.CallerOf(ctx).Node)
-			chosen = cmp.Or(chosen, store)
-			if store == "" || store != chosen {
-				continue
-			}
-		}
-		names = append(names, base.Ref.String())
-		if len(names) == estimateBases {
-			break
-		}
+		return v.Withheld(base.Ref, state.Owner) == nil &&
+			s.o.Access.Allowed(ctx, versionTypeOf(ref.ImageRef)+"/read", base.Scope(), base.Ref.String()) == nil
+	}}
+	found := choice.ForUpload(ctx, manifests, points)
+	if e.Upload && len(found) > 0 {
+		chosen = uploadStoreBeside(v, found[0].Version, region, node)
+		found = choice.ForUpload(ctx, manifests, points)
+	}
+	for _, base := range found {
+		names = append(names, base.Version.Ref.String())
 	}
 	return names
 }

@@ -24,6 +24,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/node/data/bases"
 	"loggia/node/raftclient"
 )
 
@@ -46,6 +47,7 @@ type Options struct {
 	Activity     ActivityLog
 	Downloads    DownloadCounters
 	Destinations Destinations
+	Manifests    bases.Manifests
 }
 
 // Freshness updates the local state and knows its age. *raftclient.Reads implements it.

@@ -7,14 +7,17 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"loggia/testing/harness/disks"
 )
 
 // However a disk arrives, it is deduplicated against the most recent similar disk, without an explicit base.
 func TestDeduplicatesWithoutExplicitBase(t *testing.T) {
 	dir := t.TempDir()
-	for n, from := 1, image(t, filepath.Join(dir, "0"), 32, 5); n < 8; n++ {
-		from = changed(t, from, filepath.Join(dir, fmt.Sprint(n)), uint64(n))
+	for n := uint64(0); n < 6; n += 2 { // each way has its own content, or it would find that of the others
+		changed(t, image(t, filepath.Join(dir, fmt.Sprint(n)), 32, 50+n), filepath.Join(dir, fmt.Sprint(n+1)), n+1)
 	}
 	srv := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(srv.Close)
@@ -61,4 +64,21 @@ func TestDeduplicatesWithoutExplicitBase(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRebuildThatSharesNothingGetsAHint(t *testing.T) {
+	s := startServersWith(t, []string{"a"}, nil, "")
+	wantHints := func(want int, args ...string) {
+		if r := s.run(t, args...); r.code != 0 || strings.Count(r.err, "#build-images-that-share-data") != want {
+			t.Errorf("%v: exit %d, want %d hints:\n%s", args, r.code, want, r.err)
+		}
+	}
+	for n := range 2 {
+		file := filepath.Join(t.TempDir(), "disk.raw")
+		if err := disks.Random(file, 33*mib, uint64(n+1)); err != nil {
+			t.Fatal(err)
+		}
+		wantHints(n, "publish", file, fmt.Sprint("g/i/1.0.", n))
+	}
+	wantHints(1, "diff", "g/i/1.0.0", "g/i/1.0.1")
 }

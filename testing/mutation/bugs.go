@@ -119,7 +119,7 @@ var bugs = []bug{
 		right: "if !c.reads(root) {", wrong: "if true {"},
 	{name: "the rarest data is not fetched first", file: "transfer/replicate/pick.go", pkg: "transfer/replicate", tests: "Rarest",
 		right: "uint64(d.holders(p))<<56 | mine>>8", wrong: "mine"},
-	{name: "replication uses a base disk with another LUN", file: "node/controller/replication/job.go", pkg: "node/controller/replication", tests: "BaseSelection",
+	{name: "replication uses a base disk with another LUN", file: "node/controller/replication/base.go", pkg: "node/controller/replication", tests: "BaseSelection",
 		right: "if d.LUN != version.Disks[at].LUN || d.Disk == disk.ID {", wrong: "if at < 0 || d.Disk == disk.ID {"},
 
 	// Stores and untrusted input.
@@ -173,5 +173,5 @@ var bugs = []bug{
 	{name: "hosts: a page has any size", file: "node/hostview/query.go", pkg: "node/hostview", tests: ".",
 		right: "|| pageBytes >= maxPageBytes:", wrong: "|| pageBytes < 0:"},
 	{name: "an upload uses a base that the caller may not read", rule: "S2", file: "node/data/upload/bases.go", pkg: "node/data/upload", tests: ".",
-		right: "} else if !errors.Is(err, gallery.ErrNotFound) {", wrong: "} else if out = append(out, disk); !errors.Is(err, gallery.ErrNotFound) {"},
+		right: "return err == nil\n", wrong: "return true\n"},
 }

@@ -105,6 +105,9 @@ type Result struct {
 	SentChunks int64
 	SentLeaves int64
 	SentWire   int64 // bytes of the batches
+
+	// HadBase says that the node knew chunks before the upload had stored any. client.PublishDisk sets it.
+	HadBase bool
 }
 
 func (o Options) withDefaults() (Options, error) {

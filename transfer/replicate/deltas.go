@@ -31,6 +31,9 @@ type DeltaOptions struct {
 	Decoded func(refs []chunk.Ref, encoded []byte, saved int)
 	// Failed, if set, is called for each delta that could not be decoded. Its chunks are then requested as frames.
 	Failed func(error)
+	// Choose, if set, is called once before the first request for data. Its result replaces these options except Always,
+	// and may name another disk than Options.Base. Nil turns deltas off.
+	Choose func(ctx context.Context, anchors []Anchor) *DeltaOptions
 }
 
 const (

@@ -40,6 +40,9 @@ func (r *run) diff(ctx context.Context, p *plan, found chan<- []*piece) error {
 	planned := idset.New(r.o.TempDir, idsInMemory)
 	defer planned.Close()
 	s := &differ{r: r, get: get, root: root, plan: p, planned: planned, found: found, batchSize: minLeaves}
+	if r.deltas.Choose != nil {
+		s.choose, s.batchSize = r.deltas.Choose, anchorLeaves
+	}
 	err = manifest.TableDiff(ctx, get, old, manifest.Pair{Root: root, Table: table},
 		func(leaf, table manifest.SpanRef) error { return s.add(ctx, spanLeaves{leaf, table}) },
 		func(first, spans int64, same manifest.Sums) {
@@ -79,6 +82,9 @@ type differ struct {
 	batchSize int
 	pieces    int    // found so far
 	missing   []bool // by chunk number in the current span: missing and not yet assigned to a frame
+
+	choose  func(context.Context, []Anchor) *DeltaOptions // nil once the base is chosen
+	anchors []Anchor
 }
 
 // add queues a span, and processes the batch when it is full.
@@ -124,6 +130,7 @@ func (s *differ) spans(ctx context.Context) error {
 	if len(pieces) == 0 {
 		return nil
 	}
+	s.chooseBase(ctx)
 	select {
 	case s.found <- pieces:
 		return nil
@@ -138,6 +145,7 @@ func (s *differ) span(pieces []*piece, span int64, chunks manifest.Numbered, tab
 	if err := s.findMissing(chunks); err != nil {
 		return nil, err
 	}
+	s.noteAnchors(span, chunks.Refs)
 	var present uint32
 	for g, frames := range groups(table) {
 		var jobs []job

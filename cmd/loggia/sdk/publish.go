@@ -37,7 +37,7 @@ type PublishOptions struct {
 	Member string // the name of the disk in an archive that holds several
 	AsIs   bool   // do not unpack the files, and accept them even if they do not look like complete disks
 
-	// Bases are the versions whose data is not sent again. Nil selects the image's 3 newest, and an empty list none.
+	// Bases are the versions whose data is not sent again. Nil lets the node choose, and an empty list means none.
 	Bases  []string
 	Fresh  bool // start from scratch instead of resuming an interrupted upload
 	SHA256 bool // also compute and store the SHA-256 of each raw disk, which is slower

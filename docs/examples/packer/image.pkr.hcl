@@ -17,6 +17,11 @@ source "file" "debian" {
 build {
   sources = ["source.file.debian"]
 
+  # With a builder that boots the image, trim it last, so that deleted files are not uploaded:
+  # provisioner "shell" {
+  #   inline = ["sync", "sudo fstrim --all"]
+  # }
+
   post-processor "shell-local" {
     environment_vars = ["VERSION=${var.version}"]
     inline           = ["loggia publish output/debian.img \"builds/debian/$VERSION\" --regions west,east"]

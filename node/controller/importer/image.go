@@ -102,9 +102,15 @@ func (l *Loop) imageOptions(o gallery.ImportOptions, room int64) image.Options {
 	}
 }
 
+// isLocal reports whether the disks that were found in f are read from a local file.
+func isLocal(f File, img *image.Image) bool {
+	k, ok := f.(keeper)
+	return img.Decompressed || ok && k.Local()
+}
+
 // workersFor returns how many workers may read the disks that were found in f.
 func (l *Loop) workersFor(f File, img *image.Image) int {
-	if k, ok := f.(keeper); img.Decompressed || ok && k.Local() {
+	if isLocal(f, img) {
 		return l.o.Workers
 	}
 	return remoteWorkers

@@ -12,6 +12,7 @@ import (
 
 	"loggia/api/authn"
 	"loggia/api/chunks"
+	"loggia/api/sample"
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/diskformat"
@@ -82,6 +83,9 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 			Kind:          string(j.content),
 			Target:        j.target,
 			EncryptionSet: j.encryptionSet,
+		}
+		if isLocal(file, img) { // otherwise each read is a request
+			request.Sample = sample.Take(ctx, disk).String()
 		}
 		if err := l.publish(ctx, j, request, disk, l.workersFor(file, img)); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/sample"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/admission"
@@ -131,6 +132,7 @@ func (s *Streams) probe(ctx context.Context, request v1.UploadRequest) error {
 
 func (s *Streams) store(ctx context.Context, request v1.UploadRequest, disk image.Disk) (v1.Upload, error) {
 	j := &job{retryTimeout: &backoff.ProgressTimeout{Limit: streamRetryLimit}}
+	request.Sample = sample.Take(ctx, disk).String()
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 10 * time.Second}, nil)
 	for {
 		err := s.l.publish(ctx, j, request, disk, s.l.o.Workers)

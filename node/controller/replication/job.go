@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,7 +17,6 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/internal/feature"
-	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/node/status"
@@ -53,7 +51,7 @@ type job struct {
 	nodes *replicate.Peeked // from a measurement; may be nil
 	tally *tally            // counts the missing data for the scheduler; may be nil
 
-	mayUseDeltas bool // set before the transfer starts
+	mayUseDeltas atomic.Bool // set before the transfer starts
 
 	mu              sync.Mutex
 	claim           uint64    // lease epoch; 0 until it is granted
@@ -284,10 +282,9 @@ func (j *job) copy(
 	if view.Sound == view.View { // otherwise a base may have damaged parts
 		if old := base(v, disk, &g.Replica); old != nil {
 			like = identity(old)
-			deltaOptions = o.Deltas.Receiving(deltas.Pair{Disk: disk, Base: old}, view.View, o.Encoder)
 		}
+		deltaOptions = j.deltaOptions(v, disk, &g.Replica, view.View)
 	}
-	j.mayUseDeltas = deltaOptions != nil
 
 	refresh := func() []replicate.Source { return o.Sources.Of(o.State.View(), disk, j.row.Key) }
 	if now := refresh(); len(now) > 0 {
@@ -401,28 +398,6 @@ func transient(err error) bool {
 	return errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, gallery.ErrUnavailable)
 }
 
-// base returns the disk with the same LUN in the newest other version of the image that is complete in the same
-// repository, or nil. Disks with other LUNs have little in common. Replicas completed before a cluster recovery are
-// skipped, because they may have lost data.
-func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
-	for _, version := range v.VersionsOfDisk(disk.ID) {
-		at := slices.IndexFunc(version.Disks, func(d gallery.VersionDisk) bool { return d.Disk == disk.ID })
-		for _, sibling := range slices.Backward(v.Versions(version.Ref.ImageRef)) {
-			for _, d := range sibling.Disks {
-				if d.LUN != version.Disks[at].LUN || d.Disk == disk.ID {
-					continue
-				}
-				other := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: r.Key.Region, Slot: r.Key.Final().Slot})
-				if old := v.Disk(d.Disk); old != nil && old.Domain == disk.Domain && other != nil && other.Whole() &&
-					other.Finished.After(v.Cluster().Recovered) && other.Store == r.Store && other.Reason == "" {
-					return old
-				}
-			}
-		}
-	}
-	return nil
-}
-
 // advance records that the job has made progress.
 func (j *job) advance() {
 	j.mu.Lock()
@@ -433,7 +408,7 @@ func (j *job) advance() {
 // updateProgress records progress for the status registry and the next checkpoint.
 func (j *job) updateProgress(p replicate.Progress) {
 	report := statusReport(p)
-	report.Deltas = j.mayUseDeltas
+	report.Deltas = j.mayUseDeltas.Load()
 	report.Saved = p.Saved
 	j.tracked.Set(report)
 	j.mu.Lock()

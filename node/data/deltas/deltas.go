@@ -168,6 +168,11 @@ func (e *Engine) Receiving(p Pair, target *repository.View, encoder frame.Compre
 	}
 }
 
+// ReceivingLater returns the options for a replication that chooses its base. choose returns a result of Receiving.
+func (e *Engine) ReceivingLater(choose func(context.Context, []replicate.Anchor) *replicate.DeltaOptions) *replicate.DeltaOptions {
+	return &replicate.DeltaOptions{Always: e.o.Mode == deltapolicy.Always, Choose: choose}
+}
+
 func (e *Engine) Collectors() []prometheus.Collector {
 	load := func(n *atomic.Int64) func() float64 { return func() float64 { return float64(n.Load()) } }
 	return []prometheus.Collector{

@@ -11,20 +11,25 @@ import (
 
 	"loggia/api/audit"
 	"loggia/api/azure/armid"
+	"loggia/api/sample"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/data/bases"
 )
 
-// maxBases is how many versions or snapshots serve as bases if the client names none. One is not enough: a rebuild
-// resembles the newest version, but an in-place upgrade resembles the version that it started from.
-const maxBases = 3
+// baseSearch narrows the node's own choice of bases. A zero field has no effect.
+type baseSearch struct {
+	domain gallery.Domain
+	store  gallery.StoreID
+	sample string // of the new disk
+}
 
-// bases returns the disks whose chunks the client need not send. These are the disks of the versions that it names, or
-// else those of the target's newest siblings. The caller must be allowed to read them. A base without a local replica
-// is skipped, since bases only save bytes.
-func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, target string) ([]*gallery.Disk, error) {
+// bases returns the disks whose chunks the client need not send, the likeliest first. These are the disks of the
+// versions that it names, or else those that the node chooses. The caller must be allowed to read them. A base without
+// a local replica is skipped, since bases only save bytes.
+func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, target string, s baseSearch) ([]*gallery.Disk, error) {
 	if names == nil {
-		return u.siblingBases(ctx, v, target)
+		return u.chooseBases(ctx, v, target, s)
 	}
 	var out []*gallery.Disk
 	for _, name := range names {
@@ -51,71 +56,66 @@ func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, targ
 	return out, nil
 }
 
-// siblingBases returns the disks of the image's newest versions, or of the group's newest snapshots. It includes only
-// those that have a complete replica here and that the caller may read.
-func (u *Uploads) siblingBases(ctx context.Context, v *state.View, target string) ([]*gallery.Disk, error) {
-	ctx, _ = audit.WithSources(ctx) // these bases are implied, so they are not logged as sources
-	var out []*gallery.Disk
-	found := 0
-	for _, disks := range siblings(v, target) {
-		before := len(out)
-		for _, id := range disks {
-			disk := v.Disk(id)
-			if disk == nil || slices.Contains(out, disk) || u.replicaOf(v, id, "") == nil {
-				continue
-			}
-			err := u.o.Rights.Disk(ctx, id)
-			if err == nil {
-				out = append(out, disk)
-			} else if !errors.Is(err, gallery.ErrNotFound) {
-				return nil, err
-			}
-		}
-		if len(out) > before {
-			found++
-		}
-		if found == maxBases {
-			break
-		}
+// searchForStore returns the search for the bases that decide an upload's store. With one store, it needs no sample.
+func (u *Uploads) searchForStore(v *state.View, domain gallery.Domain, sample string) baseSearch {
+	if len(v.Stores(u.o.Region)) < 2 {
+		sample = ""
 	}
-	return out, nil
+	return baseSearch{domain: domain, sample: sample}
 }
 
-// siblings lists the disks of the target's sibling versions or snapshots, newest first.
-func siblings(v *state.View, target string) [][]gallery.DiskID {
+// chooseBases returns the disks of similar versions, or of the group's newest snapshots. It includes only those that
+// have a complete replica here and that the caller may read.
+func (u *Uploads) chooseBases(ctx context.Context, v *state.View, target string, s baseSearch) (out []*gallery.Disk, failed error) {
 	id, err := armid.ParseID(target)
 	if err != nil {
-		return nil // the upload has no target
+		return nil, nil // the upload has no target
 	}
-	group := gallery.GroupRef{Subscription: id.Subscription(), Group: gallery.GroupName(id.Group())}
-	switch names := id.Names(); id.Type() {
-	case "Microsoft.Compute/snapshots", "Microsoft.Compute/disks", "Microsoft.Compute/images":
-		return snapshots(v, group, id)
-	case "Microsoft.Compute/galleries/images/versions":
-		return versions(v, group, names, gallery.ArtifactImage)
-	case "Microsoft.Compute/galleries/applications/versions":
-		return versions(v, group, names, gallery.ArtifactApplication)
-	}
-	return nil
-}
-
-func versions(v *state.View, group gallery.GroupRef, names []string, kind gallery.ArtifactKind) [][]gallery.DiskID {
-	parent := gallery.GalleryRef{Subscription: group.Subscription, Gallery: gallery.GalleryName(names[0])}
-	rows := v.Versions(gallery.ImageRef{GalleryRef: parent, Image: gallery.ImageName(names[1]), Kind: kind})
-	var out [][]gallery.DiskID
-	for _, row := range slices.Backward(rows) {
-		var disks []gallery.DiskID
-		for _, d := range row.Disks {
-			disks = append(disks, d.Disk)
+	ctx, _ = audit.WithSources(ctx) // these bases are implied, so they are not logged as sources
+	usable := func(id gallery.DiskID) bool {
+		disk := v.Disk(id)
+		if disk == nil || cmp.Or(s.domain, disk.Domain) != disk.Domain || u.replicaOf(v, id, s.store) == nil {
+			return false
 		}
-		out = append(out, disks)
+		err := u.o.Rights.Disk(ctx, id)
+		if !errors.Is(err, gallery.ErrNotFound) {
+			failed = cmp.Or(failed, err)
+		}
+		return err == nil
 	}
-	return out
+	versions := func(kind gallery.ArtifactKind) []*gallery.Disk {
+		choice := bases.Choice{State: v, Target: versionOf(id, kind), Usable: func(row *gallery.ImageVersion, d gallery.VersionDisk) bool {
+			return v.Withheld(row.Ref, state.Owner) == nil && usable(d.Disk)
+		}}
+		return bases.Disks(choice.ForUpload(ctx, bases.InStores{State: u.o.State, Repos: u.o.Repos}, sample.Parse(s.sample)))
+	}
+
+	switch id.Type() {
+	case "Microsoft.Compute/snapshots", "Microsoft.Compute/disks", "Microsoft.Compute/images":
+		for _, disk := range snapshots(v, gallery.GroupRef{Subscription: id.Subscription(), Group: gallery.GroupName(id.Group())}, id) {
+			if len(out) < bases.Usual && usable(disk) {
+				out = append(out, v.Disk(disk))
+			}
+		}
+	case "Microsoft.Compute/galleries/images/versions":
+		out = versions(gallery.ArtifactImage)
+	case "Microsoft.Compute/galleries/applications/versions":
+		out = versions(gallery.ArtifactApplication)
+	}
+	return out, failed
 }
 
-// snapshots also lists the uploads of deleted snapshots. Tools often delete a snapshot once they have made a version
-// from it, and their next upload still resembles it.
-func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) [][]gallery.DiskID {
+func versionOf(id armid.ID, kind gallery.ArtifactKind) gallery.VersionRef {
+	names := id.Names()
+	parent := gallery.GalleryRef{Subscription: id.Subscription(), Gallery: gallery.GalleryName(names[0])}
+	number, _ := gallery.ParseVersion(names[2]) // without a number, the highest versions come first
+	image := gallery.ImageRef{GalleryRef: parent, Image: gallery.ImageName(names[1]), Kind: kind}
+	return gallery.VersionRef{ImageRef: image, Version: number}
+}
+
+// snapshots lists the disks of snapshots, newest first, and the uploads of deleted ones. Tools often delete a snapshot
+// once they have made a version from it, and their next upload still resembles it.
+func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) []gallery.DiskID {
 	made := map[gallery.DiskID]time.Time{}
 	for _, u := range v.Uploads() {
 		if id, err := armid.ParseID(u.Target); err == nil && u.Disk != "" && id.Parent().Equal(target.Parent()) {
@@ -127,14 +127,9 @@ func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) [][]galle
 			made[s.Disk] = s.Created
 		}
 	}
-	newest := slices.SortedFunc(maps.Keys(made), func(a, b gallery.DiskID) int {
+	return slices.SortedFunc(maps.Keys(made), func(a, b gallery.DiskID) int {
 		return cmp.Or(made[b].Compare(made[a]), strings.Compare(string(a), string(b)))
 	})
-	var out [][]gallery.DiskID
-	for _, d := range newest {
-		out = append(out, []gallery.DiskID{d})
-	}
-	return out
 }
 
 // replicaOf returns a disk's complete replica in the upload slot of one of this node's stores.

@@ -79,7 +79,7 @@ func TestDefaultBases(t *testing.T) {
 		inRG + "/snapshots/new":                              {3, 2, 1},
 		"":                                                   {},
 	} {
-		disks, err := u.bases(t.Context(), s.View(), nil, target)
+		disks, err := u.bases(t.Context(), s.View(), nil, target, baseSearch{})
 		if err != nil {
 			t.Errorf("%s: %v", target, err)
 		}

@@ -149,7 +149,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	if err != nil {
 		return storeError(stores.ReportIndex(ctx, u.o.State, u.o.Reports, v.Repository(up.Repository()), err))
 	}
-	bases, err := u.bases(ctx, v, r.Base, up.Target)
+	bases, err := u.bases(ctx, v, r.Base, up.Target, baseSearch{up.Domain, up.Store, r.Sample})
 	if err != nil {
 		view.Release()
 		return err

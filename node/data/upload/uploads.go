@@ -281,7 +281,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
-	bases, err := u.bases(ctx, v, r.Base, target)
+	bases, err := u.bases(ctx, v, r.Base, target, u.searchForStore(v, domain, r.Sample))
 	if err != nil {
 		return v1.Upload{}, err
 	}

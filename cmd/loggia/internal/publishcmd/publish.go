@@ -81,7 +81,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
 	input.AddImageFlags(cmd, &o.image)
 	f.BoolVar(&o.fromDescriptor, "from-descriptor", false, fromDescriptorHelp)
-	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's 3 newest versions)")
+	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: those that share the most)")
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
 	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&o.withSHA256, "sha256", false, "also compute and store the SHA-256 of each raw disk (slower)")

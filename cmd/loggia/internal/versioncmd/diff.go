@@ -45,6 +45,9 @@ versions for that. The exit code is 0 whether or not the versions differ.`,
 		if err != nil {
 			return err
 		}
+		if hint := report.Hint(cmd.Context(), cl, versions[1]); hint != "" {
+			env.UI.Notef("%s", hint)
+		}
 		return env.UI.Print(report, diffTable(report))
 	})
 	return cmd

@@ -81,6 +81,7 @@ func (u uploadBar) Done(result transfer.Result, err error) {
 	if err == nil {
 		fmt.Fprintf(u.out, "%s: %s of data, sent %s in %s\n", u.path, printable.Size(result.Data), printable.Size(result.SentStored),
 			time.Since(u.started).Round(100*time.Millisecond))
+		printSharingHint(u.out, result)
 	}
 }
 

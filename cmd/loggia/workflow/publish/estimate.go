@@ -56,6 +56,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	request := v1.EstimateRequest{
 		Location:      v.Location,
 		EncryptionSet: v.EncryptionSet,
+		Sample:        sampleOf(ctx, nil, r.Sources...),
 		VersionPatch:  v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags},
 	}
 	missing := func(known *idset.Set, _ int64) (bytes int64, err error) {

@@ -56,11 +56,12 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 	}
 
 	var id string
-	open := func(_ context.Context, restart bool) (v1.UploadRequest, error) {
+	open := func(ctx context.Context, restart bool) (v1.UploadRequest, error) {
 		if restart {
 			request, _ = u.resumeRequest(true) // an old id that stays saved only leads to another restart
 		}
 		id, request.Size = request.ID, u.source.Disk.Size()
+		request.Sample = sampleOf(ctx, request.Base, u.source)
 		return request, nil
 	}
 
