@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"regexp"
@@ -15,6 +17,8 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/node/member"
+	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/scale"
@@ -195,5 +199,15 @@ func TestPullCheck(t *testing.T) {
 		if b.Ready() == nil {
 			t.Error("the node has a leader")
 		}
+
+		c.stop(b)
+		survivor, err := recovery.Open(member.Dir(b.conf.Data), slog.New(slog.DiscardHandler))
+		c.require(err)
+		plan, err := survivor.Plan([]string{"a"})
+		c.require(err)
+		c.require(survivor.HoldDownloads(&plan))
+		c.require(errors.Join(survivor.Recover(plan), survivor.Close()))
+		c.start(b)
+		expect("held downloads", http.StatusOK, "ok")
 	})
 }
