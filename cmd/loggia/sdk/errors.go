@@ -30,8 +30,8 @@ var (
 	ErrUnreachable = exit.Kind(exit.Unreachable)
 	// ErrVerification means that data or a signature is not what it must be (9).
 	ErrVerification = exit.Kind(exit.Verification)
-	// ErrInterrupted is context.Canceled, which a canceled call returns as it is (130). After its deadline, a call returns
-	// context.DeadlineExceeded, which has the same exit code. Either is wrapped if the outcome of a write is unknown.
+	// ErrInterrupted is context.Canceled, which a canceled call returns as it is (130), unless the outcome of a write is
+	// unknown. After a deadline, the error matches context.DeadlineExceeded and its cause instead, with the same exit code.
 	ErrInterrupted = context.Canceled
 )
 
@@ -63,7 +63,7 @@ func explain(ctx context.Context, words remedy.Words, err error) error {
 	}
 
 	// The caller needs to know of a write that may have taken effect, and of a failure that has used up the time.
-	onlyEnded := errors.Is(ended, context.Canceled) || errors.Is(err, ended)
+	onlyEnded := errors.Is(ended, context.Canceled) || err == ended
 	if onlyEnded && !errors.Is(err, gallery.ErrUnknownOutcome) {
 		return ended
 	}

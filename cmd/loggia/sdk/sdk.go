@@ -2,7 +2,7 @@
 // loggia command with the same name. The zero value of each options type works.
 //
 // A name is GALLERY/IMAGE/VERSION. Each error matches one of this package's kinds with errors.Is, and also its cause,
-// such as gallery.ErrLocked. A call that its context ends returns the context's error; see ErrInterrupted.
+// such as gallery.ErrLocked. A canceled call returns the context's error; see ErrInterrupted.
 //
 // The calls of a progress callback do not overlap, and end before the method returns. A slow callback slows the work.
 package sdk

@@ -304,7 +304,7 @@ func TestEndedCallReturnsTheContextsError(t *testing.T) {
 		_, published := c.Publish(ctx, "debian.raw", "ended/os/1.0.0", sdk.PublishOptions{})
 		_, pulled := c.Pull(ctx, "ended/os/1.0.0", "out", sdk.PullOptions{})
 		for i, err := range []error{published, pulled, c.Wait(ctx, "ended/os/1.0.0")} {
-			if err != ctx.Err() || sdk.ExitCode(err) != 130 {
+			if !errors.Is(err, ctx.Err()) || (err == context.Canceled) != (ctx == canceled) || sdk.ExitCode(err) != 130 {
 				t.Errorf("call %d: got %#v, want %v", i, err, ctx.Err())
 			}
 		}

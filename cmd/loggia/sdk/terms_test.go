@@ -148,6 +148,19 @@ func TestCanceledWriteKeepsItsUnknownOutcome(t *testing.T) {
 	}
 }
 
+func TestExpiredCallKeepsItsCause(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	cause := &gallery.Error{Kind: gallery.ErrUnavailable, Op: "get version", Err: ctx.Err()}
+	err := explain(ctx, nil, cause)
+	if !errors.Is(err, gallery.ErrUnavailable) || !errors.Is(err, ctx.Err()) || err.Error() != cause.Error() {
+		t.Errorf("got %v, want %v", err, cause)
+	}
+	if errors.Is(err, context.Canceled) || ExitCode(err) != 130 { // programs treat a cancellation as a clean shutdown
+		t.Errorf("%v matches context.Canceled, or has the exit code %d", err, ExitCode(err))
+	}
+}
+
 func TestEachExitCodeHasOneKind(t *testing.T) {
 	cases := []struct {
 		code        int
