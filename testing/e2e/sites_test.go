@@ -92,6 +92,32 @@ func TestReplicateSelectsAndRespectsSafeguards(t *testing.T) {
 	}
 }
 
+func TestRemovalOfTheNewestSparesEarlierReleases(t *testing.T) {
+	t.Parallel()
+	c := startDev(t, "a,b")
+	file := image(t, filepath.Join(c.dir, "image"), 1, 1)
+	wantRemoved := func(want string) {
+		t.Helper()
+		plan := read[struct{ Versions []struct{ Name string } }](t, c.user,
+			"replicate", "g/i", "--remove-region", "b", "--newest=1", "--allow-removal")
+		if len(plan.Versions) != 1 || plan.Versions[0].Name != want {
+			t.Errorf("removed %v, want only %s", plan.Versions, want)
+		}
+	}
+	for _, name := range []string{"1.0.1", "1.0.2", "1.0.3"} {
+		c.ok(t, "publish", file, "g/i/"+name, "--regions", "a")
+		c.ok(t, "channel", "set", "g/i/stable", name)
+	}
+	c.ok(t, "replicate", "g/i", "--add-region", "b")
+	wantRemoved("g/i/1.0.3")
+
+	c.ok(t, "replicate", "g/i", "--add-region", "b")
+	c.ok(t, "publish", file, "g/i/2.0.0", "--regions", "a", "--exclude-from-latest")
+	c.ok(t, "version", "update", "g/i/1.0.3", "--priority", "low")
+	c.ok(t, "replicate", "g/i", "--add-region", "b", "--newest=1")
+	wantRemoved("g/i/2.0.0")
+}
+
 func TestNewSiteGetsTheVersionsThatMatter(t *testing.T) {
 	t.Parallel()
 	c := startDev(t, "a,b")

@@ -36,7 +36,7 @@ func Replicate(env *cli.Env) *cobra.Command {
 		Long: `Add a region to the versions of a gallery or an image, and wait until it has them. Or remove a region from them.
 Their other regions stay as they are. All versions are selected, unless you give --newest, --released or both.
 A version on a channel brings its rollback target. Revoked versions get no new region, and neither do those that
-retention would remove from it. With --newest, --remove-region selects the same versions as --add-region.
+retention would remove from it. With --newest, --remove-region undoes --add-region.
 
 A version that a lock, a quota or a role protects is listed as refused. The others are still changed, and the
 command fails. The exit code is 6 if a replication has failed and all others are done.

@@ -53,7 +53,11 @@ func (p *Plan) selectVersions(ctx context.Context, image v1.Image, versions []v1
 	if r.Remove && r.Released {
 		r.dropOwnNeeds(needs.Value, versions, channels.Value)
 	}
-	return r.selectNeeded(all, plain, needs.Value), nil
+	selected := r.selectNeeded(all, plain, needs.Value)
+	if r.Remove {
+		return p.spareEarlier(ctx, all, plain, selected)
+	}
+	return selected, nil
 }
 
 func (p *Plan) warnPlainSelection(cause error) {
@@ -67,7 +71,7 @@ func (p *Plan) warnPlainSelection(cause error) {
 	})
 }
 
-// selectNeeded adds to plain what the cluster's evaluation selects. A removal selects the same, so it undoes an addition.
+// selectNeeded adds to plain what the cluster's evaluation selects.
 func (r Request) selectNeeded(all, plain []*Change, evaluation []v1.VersionNeed) (selected []*Change) {
 	needs := map[string]v1.VersionNeed{}
 	for _, n := range evaluation {
