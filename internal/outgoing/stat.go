@@ -36,6 +36,11 @@ func (c *Client) Stat(ctx context.Context, url string) (Info, error) {
 		return Info{}, err
 	}
 	defer resp.Body.Close()
+	return InfoOf(resp), nil
+}
+
+// InfoOf describes the file of a successful response.
+func InfoOf(resp *http.Response) Info {
 	out := Info{Size: resp.ContentLength}
 	if size, ok := total(resp); ok {
 		out.Size = size
@@ -46,7 +51,7 @@ func (c *Client) Stat(ctx context.Context, url string) (Info, error) {
 			out.Validator = all[len(all)-1]
 		}
 	}
-	return out, nil
+	return out
 }
 
 // validators lists the usable validators of a response: Last-Modified, the ETag, and both combined. After a redirect

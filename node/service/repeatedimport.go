@@ -54,6 +54,10 @@ func keepPublishing(p *gallery.PublishingProfile, failed gallery.PublishingProfi
 			p.TargetRegions = append(p.TargetRegions, gallery.TargetRegion{Region: t.Region})
 		}
 	}
+	// The version's own field cannot tell false from absent, so a request lifts its exclusion by including every region.
+	notIncluded := func(t gallery.TargetRegion) bool { return t.ExcludeFromLatest == nil || *t.ExcludeFromLatest }
+	lifted := failed.ExcludeFromLatest && !p.ExcludeFromLatest && len(p.TargetRegions) > 0 &&
+		!slices.ContainsFunc(p.TargetRegions, notIncluded)
 	for i := range p.TargetRegions {
 		t := &p.TargetRegions[i]
 		was := resource.StoredTarget(&failed, gallery.NormalizeRegion(string(t.Region)))
@@ -64,14 +68,16 @@ func keepPublishing(p *gallery.PublishingProfile, failed gallery.PublishingProfi
 		if p.Priority == "" {
 			keepSetting(&t.Priority, was.Priority)
 		}
-		if !p.ExcludeFromLatest {
+		if lifted {
+			t.ExcludeFromLatest = nil // it would override a later exclusion of the version
+		} else if !p.ExcludeFromLatest {
 			keepSetting(&t.ExcludeFromLatest, was.ExcludeFromLatest)
 		}
 	}
 	keepSetting(&p.ReplicaCount, failed.ReplicaCount)
 	keepSetting(&p.StorageClass, failed.StorageClass)
 	keepSetting(&p.ReplicationMode, failed.ReplicationMode)
-	keepSetting(&p.ExcludeFromLatest, failed.ExcludeFromLatest)
+	keepSetting(&p.ExcludeFromLatest, failed.ExcludeFromLatest && !lifted)
 	keepSetting(&p.EndOfLife, failed.EndOfLife)
 	keepSetting(&p.Priority, failed.Priority)
 }

@@ -43,7 +43,8 @@ and keeps the settings that it does not name.
 
 If the version is complete, the command succeeds only if it has the same content and settings, is not revoked,
 and no channel was rolled back from it. This machine downloads the file to compare it: with --checksum at most
-once, and otherwise each time. Give scheduled jobs --fail-if-exists, which downloads nothing.`,
+once, and otherwise unless its server reports it unchanged. Give scheduled jobs --fail-if-exists, which
+downloads nothing.`,
 	}
 	input.AddImportFlags(cmd, &o.image)
 	f := cmd.Flags()

@@ -15,7 +15,7 @@ import (
 	"loggia/internal/userdir"
 )
 
-// This file remembers how a file with a checksum has compared with a version, so that it is downloaded only once.
+// This file remembers how a file has compared with a version, so that it is downloaded only once.
 
 const (
 	verdictSame      = "same"
@@ -26,10 +26,10 @@ const (
 // take, for example because of a lock or a role, is recorded in this user's cache.
 func (o fromURL) recordComparison(ctx context.Context, have v1.Version, same bool) v1.Version {
 	file := o.importedFile()
-	if file.Checksum == "" {
+	if file.Checksum == "" && (o.stat.Validator == "" || statURL(ctx, o.source.URI) != o.stat) {
 		return have
 	}
-	if same && have.ImportedFile.Checksum == "" {
+	if same && file.Checksum != "" && have.ImportedFile.Checksum == "" {
 		patch, unchanged := v1.VersionPatch{ImportedFile: &file}, client.Precondition{IfMatch: have.ETag}
 		if v, err := o.Client.PatchVersion(ctx, have.Gallery, have.Image, have.Name, patch, unchanged); err == nil {
 			return v
@@ -72,10 +72,13 @@ func (o fromURL) saveVerdict(have v1.Version, verdict string) error {
 	return atomicfile.Write(path, []byte(verdict), 0o600)
 }
 
-// verdictPath depends only on the two contents, so a verdict is never outdated.
+// verdictPath changes with either content. Without a checksum, it relies on the server to report a change, as a mirror does.
 func (o fromURL) verdictPath(have v1.Version) (string, error) {
 	file := o.importedFile()
 	key := fmt.Appendf(nil, "%s %q %t", strings.ToLower(file.Checksum), file.Member, file.AsIs)
+	if file.Checksum == "" {
+		key = fmt.Appendf(key, " %q %d %s", o.source.URI, o.stat.Size, o.stat.Validator)
+	}
 	for _, d := range have.Disks {
 		key = fmt.Appendf(key, " %d=%s", d.LUN, d.Root)
 	}

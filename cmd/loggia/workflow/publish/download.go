@@ -26,20 +26,9 @@ func download(ctx context.Context, url string) (io.ReadCloser, error) {
 	}
 	req.Header.Set("Accept-Encoding", "identity")
 
-	web := http.Client{
-		Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
-		CheckRedirect: func(next *http.Request, via []*http.Request) error {
-			next.Header.Del("Referer")
-			if len(via) > 10 || req.URL.Scheme == "https" && next.URL.Scheme != "https" {
-				return http.ErrUseLastResponse
-			}
-			return nil
-		},
-	}
-
 	ctx, cancel := context.WithCancelCause(ctx)
 	body := &downloadBody{cancel: cancel, idle: time.AfterFunc(downloadIdleTimeout, func() { cancel(errDownloadStalled) })}
-	resp, err := web.Do(req.WithContext(ctx))
+	resp, err := webClient().Do(req.WithContext(ctx))
 	body.idle.Stop()
 	if err != nil {
 		cancel(nil)
@@ -60,6 +49,41 @@ func download(ctx context.Context, url string) (io.ReadCloser, error) {
 		io.Reader
 		io.Closer
 	}{file, body}, nil
+}
+
+func webClient() *http.Client {
+	return &http.Client{
+		Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
+		CheckRedirect: func(next *http.Request, via []*http.Request) error {
+			next.Header.Del("Referer")
+			if len(via) > 10 || via[0].URL.Scheme == "https" && next.URL.Scheme != "https" {
+				return http.ErrUseLastResponse
+			}
+			return nil
+		},
+	}
+}
+
+// statTimeout limits statURL, which only saves a download.
+const statTimeout = 10 * time.Second
+
+// statURL returns what the server says about a file. The result is empty if it does not say.
+func statURL(ctx context.Context, url string) outgoing.Info {
+	ctx, cancel := context.WithTimeout(ctx, statTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodHead, url, nil)
+	if err != nil {
+		return outgoing.Info{}
+	}
+	resp, err := webClient().Do(req)
+	if err != nil {
+		return outgoing.Info{}
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return outgoing.Info{}
+	}
+	return outgoing.InfoOf(resp)
 }
 
 type downloadBody struct {

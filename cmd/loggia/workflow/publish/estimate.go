@@ -48,7 +48,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		return v1.Estimate{}, err
 	}
 	if have != nil {
-		if err := p.checkReplaceable(ctx, *have, v); err != nil {
+		if err := p.checkReplaceable(ctx, r, *have, v); err != nil {
 			return v1.Estimate{}, err
 		}
 	}

@@ -57,8 +57,16 @@ func (r Request) inheriting(have *v1.Version) Request {
 		was := targetIn(*have, t.Name)
 		v.TargetRegions[i].ReplicaCount = cmp.Or(t.ReplicaCount, was.ReplicaCount)
 		v.TargetRegions[i].StorageClass = cmp.Or(t.StorageClass, was.StorageClass)
+		if replaceable(have) && r.liftsExclusion(*have) { // only a region's field can tell false from absent
+			v.TargetRegions[i].ExcludeFromLatest = new(false)
+		}
 	}
 	return r
+}
+
+// liftsExclusion reports whether r explicitly undoes a failed import's exclusion from latest.
+func (r Request) liftsExclusion(failed v1.Version) bool {
+	return r.ForLatest && failed.ExcludeFromLatest
 }
 
 // targetIn returns the entry of v for a region. It is empty if v does not target the region.
@@ -81,8 +89,11 @@ func excludedIn(v v1.Version, region string) bool {
 
 // checkReplaceable tells, before any data is sent, whether v can take the place of a failed import. It ignores the
 // channels and locks that the caller may not list.
-func (p Publisher) checkReplaceable(ctx context.Context, failed, v v1.Version) error {
+func (p Publisher) checkReplaceable(ctx context.Context, r Request, failed, v v1.Version) error {
 	if !replaceable(&failed) {
+		if r.liftsExclusion(failed) {
+			failed.ExcludeFromLatest = false
+		}
 		if err := p.checkNothingLost(ctx, failed, v); err != nil {
 			return err
 		}

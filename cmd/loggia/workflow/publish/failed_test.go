@@ -120,11 +120,6 @@ func (j jobs) testInheritedSettings(t *testing.T) {
 		"7.1.2": func(n string) (publish.Result, error) { return j.Copy(j.ctx, named(n), j.first, v1.Image{}) },
 	} {
 		j.failProtected(t, number, j.url("missing"))
-		included := named(number)
-		included.ForLatest = true
-		if _, err := j.Import(j.ctx, included, j.url("1.0.0")); !errors.Is(err, gallery.ErrConflict) {
-			t.Errorf("%s for latest: %v", number, err)
-		}
 		result, err := correct(number)
 		if err != nil {
 			t.Fatalf("%s: %v", number, err)
@@ -133,6 +128,14 @@ func (j jobs) testInheritedSettings(t *testing.T) {
 		if len(v.Disks) != 1 || !v.Disks[0].Encrypted || !v.ExcludeFromLatest || v.Tags["hold"] != "1" || v.Priority != "low" {
 			t.Errorf("%s: %+v", number, v)
 		}
+	}
+
+	j.failProtected(t, "7.1.4", j.url("missing"))
+	included := named("7.1.4")
+	included.ForLatest = true
+	got := j.imported(t, included, j.url("missing"))
+	if !got.Encrypted || got.ExcludeFromLatest || got.TargetRegions[0].ExcludeFromLatest != nil {
+		t.Errorf("for latest: %+v", got)
 	}
 
 	// Only ARM knows the keys for Secure Boot.

@@ -11,6 +11,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/checksum"
+	"loggia/internal/outgoing"
 	"loggia/internal/remedy"
 	"loggia/transfer/image"
 )
@@ -19,7 +20,7 @@ import (
 // Publish can, and joins a running import of the same source.
 func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (Result, error) {
 	r.Version.Imports = []v1.Import{from}
-	result, err := p.ensure(ctx, r, fromURL{p, r, from})
+	result, err := p.ensure(ctx, r, fromURL{Publisher: p, request: r, source: from})
 	result.checksum = checksum.WithAlgorithm(from.Checksum)
 	return result, err
 }
@@ -44,6 +45,7 @@ type fromURL struct {
 	Publisher
 	request Request
 	source  v1.Import
+	stat    outgoing.Info // identifies the file of a repeat that has no checksum
 }
 
 func (o fromURL) create(ctx context.Context, pl plan) (v1.Version, error) {
@@ -58,6 +60,9 @@ func (o fromURL) create(ctx context.Context, pl plan) (v1.Version, error) {
 func (o fromURL) retry(ctx context.Context, pl plan) (_ v1.Version, retried bool, _ error) {
 	have := *pl.existing
 	if checkSettings(have, o.request.Version, "") != nil || requiresEncryption(pl.image) && !have.Encrypted {
+		return have, false, nil
+	}
+	if o.request.liftsExclusion(have) {
 		return have, false, nil
 	}
 	v, err := o.resend(ctx, have)
@@ -106,6 +111,9 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 		return Result{Version: v, Existed: true}, err
 	}
 
+	if o.source.Checksum == "" && o.source.Account == "" {
+		o.stat = statURL(ctx, o.source.URI)
+	}
 	sameFile, err := o.compareChecksums(have)
 	if err != nil {
 		return Result{}, err

@@ -46,7 +46,7 @@ func (p Publisher) admit(ctx context.Context, r Request, pl plan) (id string, er
 		return "", err
 	}
 	if pl.existing != nil {
-		if err := p.checkReplaceable(ctx, *pl.existing, v); err != nil {
+		if err := p.checkReplaceable(ctx, r, *pl.existing, v); err != nil {
 			return "", err
 		}
 	}

@@ -94,6 +94,7 @@ func TestPublisher(t *testing.T) {
 		t.Run("inherited settings", j.testInheritedSettings)
 		t.Run("scheduled", j.testScheduled)
 		t.Run("compared once", j.testComparedOnce)
+		t.Run("compared once without a checksum", j.testComparedOnceWithoutChecksum)
 		t.Run("kept failed import", j.testKeptFailedImport)
 		t.Run("encoded source", j.testEncodedSource)
 		t.Run("copy onto the same bytes", j.testCopyOntoSameBytes)

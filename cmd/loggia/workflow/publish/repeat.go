@@ -120,9 +120,6 @@ func (r Request) checkExisting(have v1.Version) error {
 		return checkNotRevoked(have)
 	case r.FailIfExists && !failed:
 		return conflict(have, "already exists, and %s is set; use a new version number", remedy.FailIfExists)
-	case r.ForLatest && failed && have.ExcludeFromLatest:
-		return conflict(have, "its failed import is excluded from latest, and a retry keeps that; change it first with %s",
-			remedy.UpdateVersion)
 	}
 	return nil
 }

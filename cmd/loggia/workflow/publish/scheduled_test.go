@@ -5,8 +5,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"loggia/api/client"
 	"loggia/api/v1"
@@ -45,6 +49,14 @@ func (j jobs) testScheduled(t *testing.T) {
 	repeat("with the flag", gallery.ErrConflict, gallery.ErrConflict)
 	r.FailIfExists = false
 	set("1.0.0")
+	rollout := v1.WaveRolloutRequest{Version: "8.0.0", Waves: []string{"100%"}, Soak: "1h"}
+	abort := func() { must(j.Client.AbortRollout(j.ctx, "g", "i", "stable", client.Precondition{})) }
+	for _, end := range []func(){abort, rollBack} {
+		must(j.Client.StartRollout(j.ctx, "g", "i", "stable", rollout, client.Precondition{}))
+		repeat("during a rollout", nil, nil)
+		end()
+		repeat("after an aborted rollout", nil, gallery.ErrConflict)
+	}
 	set("8.0.0")
 	rollBack()
 	repeat("after a rollback", nil, gallery.ErrConflict)
@@ -81,6 +93,37 @@ func (j jobs) testComparedOnce(t *testing.T) {
 		}
 		if err := repeat("8.1.1", files[1], "b"); !strings.Contains(fmt.Sprint(err), "different content") {
 			t.Errorf("%s with other content: %v", files[1], err)
+		}
+	}
+}
+
+func (j jobs) testComparedOnceWithoutChecksum(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	type step struct {
+		content, etag string
+		downloads     int32
+		want          error
+	}
+	var current atomic.Pointer[step]
+	var downloads atomic.Int32
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			downloads.Add(1)
+		}
+		w.Header().Set("ETag", current.Load().etag)
+		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(strings.Repeat(current.Load().content, 1<<20)))
+	}))
+	defer web.Close()
+	j.imported(t, named("8.2.0"), j.url("1.0.0"))
+	for _, s := range []step{
+		{"a", `"1"`, 1, nil}, {"a", `"1"`, 0, nil},
+		{"b", `"2"`, 1, gallery.ErrConflict}, {"b", `"2"`, 0, gallery.ErrConflict},
+		{"a", "", 1, nil}, {"b", "", 1, gallery.ErrConflict},
+	} {
+		current.Store(&s)
+		_, err := j.Import(j.ctx, named("8.2.0"), v1.Import{LUN: gallery.LUNOS, URI: web.URL, AsIs: true})
+		if n := downloads.Swap(0); n != s.downloads || !errors.Is(err, s.want) {
+			t.Errorf("%+v: got %d downloads and %v", s, n, err)
 		}
 	}
 }
