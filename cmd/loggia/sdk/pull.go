@@ -42,7 +42,7 @@ type PullProgress struct {
 	Fetched int64
 	Reused  int64 // taken from the seed, or from another part of the disk
 	Resumed int64 // kept from an interrupted pull
-	Wire    int64 // what Fetched and the manifest took on the network
+	Wire    int64 // what Fetched took on the network
 }
 
 // Pull writes a disk to a file or a block device, verifies every byte, and returns the version that it got. The last part
@@ -71,7 +71,7 @@ func (c *Client) Pull(ctx context.Context, name, file string, o PullOptions) (v 
 	}
 	if o.Progress != nil {
 		r.Progress = func(p pull.Progress) {
-			o.Progress(PullProgress{p.Done(), p.Total, p.Fetched, p.Seeded, p.Resumed, p.Received()})
+			o.Progress(PullProgress{p.Done(), p.Total, p.Fetched, p.Seeded, p.Resumed, p.Wire})
 		}
 	}
 	if r.Name, err = param.SplitName(name, 3); err != nil {
