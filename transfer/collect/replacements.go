@@ -38,6 +38,8 @@ func (r *Run) Sweep(ctx context.Context, s State, o SweepOptions) (deleted int, 
 		list:    list,
 		restore: len(o.Keys) == 0,
 		deleter: deleter{repo: r.Repository, total: list.Len(), progress: r.Progress},
+
+		unreadable: map[repository.Object]bool{},
 	}
 	var others []string
 	for _, key := range list.keys {
@@ -49,6 +51,9 @@ func (r *Run) Sweep(ctx context.Context, s State, o SweepOptions) (deleted int, 
 			w.packs = append(w.packs, orphan{Object: parsed})
 		} else {
 			others = append(others, key)
+		}
+		if parsed.Kind == 'i' {
+			w.segments = append(w.segments, parsed)
 		}
 	}
 	if len(w.packs) > 0 {
@@ -67,6 +72,9 @@ type sweeper struct {
 	packs   []orphan // a size is 0 until it is known
 	restore bool     // packs may return to the index
 	deleter deleter
+
+	segments   []repository.Object        // those on the list
+	unreadable map[repository.Object]bool // the packs that would have to stay for lack of their directories
 }
 
 func (w *sweeper) sweepPacks(ctx context.Context, s State) (err error) {
@@ -83,6 +91,8 @@ func (w *sweeper) sweepPacks(ctx context.Context, s State) (err error) {
 		needed = view.Has
 	} else if walkErr != nil {
 		return walkErr
+	} else if err := w.sweepUnreadable(ctx, needed); err != nil {
+		return err
 	}
 
 	for batch := range slices.Chunk(w.packs, packsPerBatch) {
@@ -148,6 +158,13 @@ func (w *sweeper) findNeeded(ctx context.Context, live *idset.Set) (func(chunk.I
 func (w *sweeper) listedChunks(ctx context.Context) (filter idfilter.Filter, _ error) {
 	const usualChunks = 1024 // of a pack whose directory is unreadable
 	slices.SortFunc(w.packs, func(a, b orphan) int { return a.ID.Compare(b.ID) })
+	add := func(dir *pack.Directory) {
+		for _, f := range dir.Frames {
+			for _, ref := range f.Chunks {
+				filter.Add(ref.ID)
+			}
+		}
+	}
 	done := 0
 	for batch := range slices.Chunk(w.packs, packsPerBatch) {
 		w.progress(Verifying, done, len(w.packs))
@@ -155,6 +172,11 @@ func (w *sweeper) listedChunks(ctx context.Context) (filter idfilter.Filter, _ e
 		dirs, err := w.readDirectories(ctx, batch)
 		if err != nil {
 			return nil, err
+		}
+		for i, d := range dirs {
+			if d.keep {
+				w.unreadable[batch[i].Object] = true
+			}
 		}
 		dirs = slices.DeleteFunc(dirs, func(d directory) bool { return d.Directory == nil })
 		if filter == nil {
@@ -165,14 +187,13 @@ func (w *sweeper) listedChunks(ctx context.Context) (filter idfilter.Filter, _ e
 			filter = idfilter.New(max(chunks/len(batch)*len(w.packs), 1<<16))
 		}
 		for _, d := range dirs {
-			for _, f := range d.Frames {
-				for _, ref := range f.Chunks {
-					filter.Add(ref.ID)
-				}
-			}
+			add(d.Directory)
 		}
 	}
-	return filter, nil
+	return filter, w.eachUnreadable(ctx, func(_ index.Pack, dir *pack.Directory) error {
+		add(dir)
+		return nil
+	})
 }
 
 // directory is what a store has returned for a listed pack.
@@ -261,7 +282,7 @@ func (w *sweeper) restorePack(ctx context.Context, p index.Pack, dir *pack.Direc
 		return err
 	}
 	err := w.Repository.VerifyPack(ctx, p)
-	if w.Repository.ObjectFault(ctx, err) {
+	if w.Repository.ObjectFault(ctx, err) || w.Repository.ObjectDenied(ctx, err) {
 		return nil
 	}
 	if err != nil {

@@ -124,3 +124,19 @@ func TestStoppedSweepKeepsTombstones(t *testing.T) {
 		t.Errorf("%d tombstones are left", len(left))
 	}
 }
+
+func TestDeniedPackGoesOnlyIfItIsReplaced(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		r := halfDead(t)
+		old := r.packs()
+		r.step()
+		if lost {
+			r.Flip(r.packs(old...)[0])
+		}
+		r.Faults.Add(faults.Rule{Op: faults.Get, Prefix: old[0], Err: blobstore.ErrForbidden})
+		r.step()
+		if stays := slices.Contains(r.packs(), old[0]); stays != lost || r.Row().Condemned != nil {
+			t.Errorf("replacement lost: %v, pack stays: %v: %+v", lost, stays, r.Row().Last)
+		}
+	}
+}
