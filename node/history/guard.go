@@ -177,6 +177,9 @@ func (g *Guard) Start(ctx context.Context, raft Raft, reads Reads) error {
 	close(g.attached)
 	member := v.Node(g.o.Self) != nil
 	if member {
+		if err := g.checkRecord(); err != nil {
+			return err
+		}
 		g.askAtStart(ctx)
 	}
 

@@ -212,3 +212,21 @@ func TestSpans(t *testing.T) {
 		t.Errorf("the record has %d bytes", size)
 	}
 }
+
+func TestCorruptRecoveryRecordEndsNoHold(t *testing.T) {
+	l := newLeader(t)
+	restart := func() error {
+		g := New(l.o)
+		defer g.Close()
+		return g.Start(t.Context(), l, l)
+	}
+	l.must(l.o.writeRecovery(l.o.Dir, recoveryRecord{Recovery: Recovery{Generation: 1}, HeldBy: &rival{}}))
+	l.must(restart())
+	path := filepath.Join(l.o.Dir, recoveryFile)
+	l.must(os.Truncate(path, 20))
+	if restart() == nil {
+		t.Error("the node has started without its record")
+	}
+	l.must(os.Remove(path))
+	l.must(restart())
+}

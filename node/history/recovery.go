@@ -3,6 +3,10 @@ package history
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -36,6 +40,21 @@ type recoveryRecord struct {
 
 func (c Client) readRecovery(dir string) recoveryRecord {
 	return readSigned[recoveryRecord](c.Secret, dir, recoveryFile)
+}
+
+// checkRecord fails if a sole voter cannot read its record, which may be all that holds it beside the original cluster.
+// Other members copy the record again.
+func (g *Guard) checkRecord() error {
+	path := filepath.Join(g.o.Dir, recoveryFile)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || g.record.Load().Generation != 0 {
+		return nil
+	}
+	if slices.ContainsFunc(g.voters(), func(id gallery.NodeID) bool { return id != g.o.Self }) {
+		g.o.Log.Warn("the record of the cluster's last recovery is unreadable or corrupt", "path", path)
+		return nil
+	}
+	return fmt.Errorf("%s is unreadable or corrupt, and may say that the cluster from which this one was recovered "+
+		"still runs; make sure that it does not, then delete the file", path)
 }
 
 func (c Client) writeRecovery(dir string, r recoveryRecord) error {
