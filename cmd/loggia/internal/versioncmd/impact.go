@@ -85,18 +85,19 @@ func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Clien
 	return ui.Print(impact, output.Table{})
 }
 
-// deletionWarnings ignores errors, since a deletion needs neither the right to read nor a node that has these routes.
+// deletionWarnings never fails, because a deletion does not depend on these requests.
 func deletionWarnings(ctx context.Context, cl *client.Client, names [][]string) []v1.Warning {
-	impact, _ := removalImpact(ctx, cl, names)
-	return append(impact, holderWarnings(ctx, cl, names)...)
+	impact, err := removalImpact(ctx, cl, names)
+	return slices.Concat(impact, removal.UnknownImpact("what happens to latest", err), holderWarnings(ctx, cl, names))
 }
 
 // holderWarnings says how many hosts hold each version. Older nodes cannot tell.
 func holderWarnings(ctx context.Context, cl *client.Client, names [][]string) (warnings []v1.Warning) {
 	for _, n := range names {
-		if holders, err := cl.VersionHolders(ctx, n[0], n[1], n[2]); err == nil {
-			warnings = append(warnings, removal.HolderWarnings(strings.Join(n, "/"), &holders)...)
-		}
+		name := strings.Join(n, "/")
+		holders, err := cl.VersionHolders(ctx, n[0], n[1], n[2])
+		warnings = append(warnings, removal.HolderWarnings(name, &holders)...)
+		warnings = append(warnings, removal.UnknownImpact("whether hosts hold "+name, err)...)
 	}
 	return warnings
 }

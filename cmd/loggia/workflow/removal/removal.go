@@ -27,7 +27,9 @@ type Definition struct {
 	Name        string              `json:"name"`
 	Versions    []v1.Version        `json:"versions"`
 	SoftDeleted []v1.DeletedVersion `json:"softDeletedVersions"`
-	Hosts       *v1.Holders         `json:"hosts,omitempty"` // nil if no host holds a version
+	Hosts       *v1.Holders         `json:"hosts,omitempty"` // nil if no host holds a version, or they were not counted
+
+	hostsErr error
 }
 
 // Name returns GALLERY or GALLERY/IMAGE.
@@ -83,7 +85,9 @@ func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Pl
 		}
 
 		definition := Definition{Name: d.Name, Versions: versions.Value, SoftDeleted: deleted.Value}
-		if holders, _ := cl.ImageHolders(ctx, galleryName, d.Name); holders.Hosts > 0 { // older nodes lack the route
+		holders, err := cl.ImageHolders(ctx, galleryName, d.Name)
+		definition.hostsErr = err
+		if holders.Hosts > 0 {
 			definition.Hosts = &holders
 		}
 		p.Definitions = append(p.Definitions, definition)
@@ -198,10 +202,23 @@ func HolderWarnings(name string, h *v1.Holders) []v1.Warning {
 	return []v1.Warning{{Message: fmt.Sprintf("%s %s (current on %d, offline: %d)", subject, name, h.Current, h.Offline)}}
 }
 
+// UnknownImpact warns that a request about a deletion has failed, because silence would mean that nothing is affected.
+// A deletion needs neither the right to read nor a node that has the route, so those errors give no warning.
+func UnknownImpact(question string, err error) []v1.Warning {
+	if ignoreNotFound(err) == nil || errors.Is(err, gallery.ErrForbidden) || errors.Is(err, client.ErrOldNode) {
+		return nil
+	}
+	if errors.Is(err, gallery.ErrInvalid) { // the deletion itself reports a bad name
+		return nil
+	}
+	return []v1.Warning{{Message: fmt.Sprintf("cannot tell %s: %v", question, err)}}
+}
+
 // Warnings says how many hosts hold each image.
 func (p Plan) Warnings() (warnings []v1.Warning) {
 	for _, d := range p.Definitions {
 		warnings = append(warnings, HolderWarnings(p.Gallery+"/"+d.Name, d.Hosts)...)
+		warnings = append(warnings, UnknownImpact("whether hosts hold "+p.Gallery+"/"+d.Name, d.hostsErr)...)
 	}
 	return warnings
 }
