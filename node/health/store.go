@@ -20,6 +20,8 @@ func StoreDetail(s v1.Store) string {
 // StoreProblems judges a store by its status. The doctor also calls it, because nodes of earlier releases do not.
 func StoreProblems(s v1.StoreStatus) (out []v1.Problem) {
 	const spaceAdvice = "Add space or another store, or delete old versions."
+	// The state "full" covers every cause of refused writes.
+	const refusalAdvice = "If it lacks space, add space or another store, or delete old versions. If it denies writes, fix its permissions."
 	add := func(kind *Kind, detail, advice string, keys ...string) {
 		path := s.Region + "/" + s.Name
 		out = append(out, kind.New(v1.Problem{Subject: path, Store: path, Detail: detail, Advice: advice}, keys...))
@@ -27,10 +29,10 @@ func StoreProblems(s v1.StoreStatus) (out []v1.Problem) {
 
 	switch detail := StoreDetail(s.Store); {
 	case s.State == "full" && s.Kind == "s3":
-		add(StoreFull, detail, spaceAdvice+" If it denies writes, fix its permissions. "+
+		add(StoreFull, detail, refusalAdvice+" After server errors, check the server's log. "+
 			"If its policy demands encryption, set s3.sse or s3.sse_kms_key_id and restart the region's nodes.")
 	case s.State == "full":
-		add(StoreFull, detail, spaceAdvice+" If it denies writes, fix its permissions.")
+		add(StoreFull, detail, refusalAdvice)
 	case s.State == "forbidden":
 		add(StoreDown, detail, "Fix its credentials or permissions, then reload the region's nodes.")
 	case s.State != "ok":

@@ -10,6 +10,8 @@ import (
 const (
 	// minContradictions tells a store that refuses only real data from one that has had a few brief outages.
 	minContradictions = 3
+	// refusalTimeout is how long a series may last. Writers ride out a shorter one, such as the restart of a storage server.
+	refusalTimeout = 90 * time.Second
 	// refusalMemory is how long a failed write counts without another one. It exceeds the pauses between retries.
 	refusalMemory = 2 * time.Minute
 )
@@ -34,7 +36,7 @@ func (r *refusals) add(began time.Time, size int, err error) (lasting bool) {
 	r.testPassed = false
 	r.last = time.Now()
 	r.size = min(r.size, size)
-	return r.contradictions >= minContradictions && began.Sub(r.first) >= failureLimit(err)
+	return r.contradictions >= minContradictions && began.Sub(r.first) >= max(refusalTimeout, failureLimit(err))
 }
 
 // succeeded ends the series, unless the object was far smaller than the refused ones.
@@ -44,7 +46,7 @@ func (r *refusals) succeeded(size int) {
 	}
 }
 
-// failureLimit returns how long writes may fail with an error before the store counts as full.
+// failureLimit returns how long test writes may fail with an error before the store counts as full.
 func failureLimit(err error) time.Duration {
 	if errors.Is(err, blobstore.ErrThrottled) {
 		return throttleTimeout

@@ -56,7 +56,7 @@ func TestStoreThatRefusesOnlyPacks(t *testing.T) {
 				n := startNode(t, l, l, bucket)
 				for range 5 {
 					bucket.healed.Store(false)
-					time.AfterFunc(20*time.Second, func() { bucket.healed.Store(true) })
+					time.AfterFunc(75*time.Second, func() { bucket.healed.Store(true) })
 					if err := n.putPack(t.Context()); err != nil {
 						t.Fatalf("a passing fault: %v", err)
 					}
