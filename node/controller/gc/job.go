@@ -433,5 +433,8 @@ func (j *job) explain(err error) string {
 	if !errors.Is(err, collect.ErrUnreadable) {
 		return failure.Detailed(err)
 	}
+	if j.keepsForOutage() {
+		return "removed replicas stay until a remaining one can be read (see loggia doctor): " + err.Error()
+	}
 	return "it waits for the repair of the damaged versions that loggia doctor lists: " + err.Error()
 }

@@ -18,15 +18,13 @@ const maxSweepPause = 15 * time.Minute
 
 // sweepAttempt is this node's last attempt at a sweep for which it has requested read-backs.
 type sweepAttempt struct {
-	epoch  uint64 // of the deletion list
-	at     time.Time
-	outage bool // a remaining replica could not be read
+	epoch uint64 // of the deletion list
+	at    time.Time
 }
 
-// continues reports whether the read-backs of the previous attempt still count. After an outage, some may be days old.
+// continues reports whether the read-backs of the previous attempt still count.
 func (a sweepAttempt) continues(previous sweepAttempt) bool {
-	outageEnded := previous.outage && !a.outage
-	return a.epoch == previous.epoch && a.at.Sub(previous.at) <= maxSweepPause && !outageEnded
+	return a.epoch == previous.epoch && a.at.Sub(previous.at) <= maxSweepPause
 }
 
 // requestSweep requests permission to delete the keys of a list, and fails with gallery.ErrUnavailable until it has it.
@@ -34,14 +32,12 @@ func (a sweepAttempt) continues(previous sweepAttempt) bool {
 // that released that data is at least a grace period old (D13).
 func (j *job) requestSweep(ctx context.Context, c *gallery.Condemnation) error {
 	request := command.RepositorySweep{Repository: j.key, Claim: j.epoch, Epoch: c.Epoch, Grace: j.o.Grace}
-	custody := state.Custody(j.o.State.View())
-	released := custody.Released(j.key)
+	released := state.Custody(j.o.State.View()).Released(j.key)
 	last := j.sweeps[j.key]
 	delete(j.sweeps, j.key)
 
 	if len(released) > 0 && raftclient.ClusterVersion(j.o.State) >= feature.SweepReadBacks {
-		unreadable := func(t *gallery.Tombstone) bool { return custody.Witness(t.Disk) == nil }
-		now := sweepAttempt{epoch: c.Epoch, at: j.o.Clock.Now(), outage: slices.ContainsFunc(released, unreadable)}
+		now := sweepAttempt{epoch: c.Epoch, at: j.o.Clock.Now()}
 		if !now.continues(last) {
 			readBack := request
 			readBack.ReadBack = true
@@ -53,4 +49,13 @@ func (j *job) requestSweep(ctx context.Context, c *gallery.Condemnation) error {
 	}
 	_, err := j.o.Reports.Report(ctx, &request)
 	return err
+}
+
+// keepsForOutage reports whether the repository keeps a removed replica whose remaining replicas are only unreachable.
+func (j *job) keepsForOutage() bool {
+	v := j.o.State.View()
+	return slices.ContainsFunc(v.Tombstones(j.key), func(t *gallery.Tombstone) bool {
+		return t.Kept && state.Custody(v).Witness(t.Disk) == nil &&
+			!slices.ContainsFunc(v.ReplicasOfDisk(t.Disk), (*gallery.Replica).Damaged)
+	})
 }

@@ -3,6 +3,7 @@ package gc
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,14 +58,25 @@ func TestSweepNeedsARecentReadBack(t *testing.T) {
 	r.sweepAfter(time.Hour, schedule.ErrLater)
 
 	r.readBack()
-	r.setOtherStore(gallery.StoreUnavailable)
-	r.sweepAfter(time.Minute, schedule.ErrLater)
-	r.setOtherStore(gallery.StoreOK)
-	r.sweepAfter(time.Minute, schedule.ErrLater)
-
-	r.readBack()
 	r.sweepAfter(time.Minute, nil)
 	r.freed(r.packs)
+}
+
+func TestOutageDuringTheGracePeriodHoldsUpNoOtherGarbage(t *testing.T) {
+	r := newRemovedReplica(t)
+	r.Publish(3, servetest.Solid(servetest.Random(t), 1<<20)[512<<10:])
+	r.Remove(3)
+	r.step()
+	r.setOtherStore(gallery.StoreUnavailable)
+	r.sweepAfter(grace, nil)
+	left, _ := r.Objects("p/")
+	if last := r.Row().Last; len(left) != len(r.packs) || !strings.Contains(last.Message, "removed replicas stay") {
+		t.Errorf("%q are left, want the kept copy %q: %+v", left, r.packs, last)
+	}
+	r.collectAll()
+	if r.remaining(r.packs) != len(r.packs) {
+		t.Error("the kept copy was deleted")
+	}
 }
 
 func TestUnverifiableCopyHoldsUpNoOtherGarbage(t *testing.T) {

@@ -26,7 +26,7 @@ func repositoryClaim(e *apply.Entry, c *command.RepositoryClaim) (*gallery.Repos
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}
 	row.Checking = c.Checking
 	RecordLease(e.Tx, c.Repository, !c.Checking)
-	if !c.Checking && row.Condemned == nil {
+	if !c.Checking {
 		keepUnverifiableCopies(e.Tx, c.Repository)
 	}
 	state.Put(e.Tx, &row)

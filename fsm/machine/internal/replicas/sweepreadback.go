@@ -7,8 +7,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// keepUnverifiableCopies runs before a collection. It keeps the released copies again whose remaining replicas cannot be
-// read now, since they would hold up the deletion of all other garbage.
+// keepUnverifiableCopies runs before a mark and before a sweep. It keeps the released copies again whose remaining
+// replicas cannot be read now, since they would hold up the deletion of all other garbage.
 func keepUnverifiableCopies(tx *state.Tx, k gallery.RepositoryKey) {
 	if !apply.Knows(tx.View, feature.SweepReadBacks) {
 		return
