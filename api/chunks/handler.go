@@ -12,6 +12,7 @@ import (
 	"loggia/api/audit"
 	"loggia/api/respond"
 	"loggia/api/sample"
+	"loggia/api/storedsize"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -68,6 +69,7 @@ func (h *Handler) CreateUpload(w http.ResponseWriter, r *http.Request) {
 // ResumeUpload serves POST /v1/uploads/{id}/open.
 func (h *Handler) ResumeUpload(w http.ResponseWriter, r *http.Request) {
 	in := v1.UploadRequest{Sample: r.Header.Get(sample.Header)}
+	in.StoredSize, _ = strconv.ParseInt(r.Header.Get(storedsize.Header), 10, 60) // a malformed size is unknown
 	err := respond.Decode(w, r, &in)
 	if err == nil && in.ID != r.PathValue("id") {
 		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must match the id in the path"}

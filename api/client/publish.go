@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/storedsize"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -47,6 +48,14 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 
 	for attempt, refusals := 0, 0; ; attempt++ {
 		res, err := p.once(ctx, src, o)
+		if storedsize.Requested(err) && p.request.StoredSize == 0 {
+			tell("the store refuses the upload; measuring whether the disk fits into another")
+			if p.request.StoredSize, err = storedsize.Measure(ctx, src, o); err != nil {
+				return p.upload, res, err
+			}
+			p.progress.Progressed()
+			continue
+		}
 		if err == nil || ctx.Err() != nil || p.Remote == nil || !resumable(err) {
 			return p.upload, res, err
 		}

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/url"
 	"strconv"
 
 	"loggia/api/sample"
+	"loggia/api/storedsize"
 	"loggia/api/v1"
 	"loggia/internal/inflight"
 	"loggia/transfer/chunk"
@@ -39,7 +41,12 @@ func (c *Client) Upload(ctx context.Context, id string) (v1.Upload, error) {
 func (c *Client) ResumeUpload(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	var out v1.Upload
 	path := escape("v1", "uploads", r.ID, "open")
-	return out, c.do(ctx, call{method: post, path: path, header: sampleHeader(r.Sample), in: r, out: &out, pin: true, slow: slowCall})
+	header := map[string]string{}
+	maps.Copy(header, sampleHeader(r.Sample))
+	if r.StoredSize > 0 {
+		header[storedsize.Header] = strconv.FormatInt(r.StoredSize, 10)
+	}
+	return out, c.do(ctx, call{method: post, path: path, header: header, in: r, out: &out, pin: true, slow: slowCall})
 }
 
 // CommitUpload completes an upload, and the response names its disk. It is idempotent.

@@ -22,6 +22,8 @@ type UploadRequest struct {
 	Location string `json:"location,omitempty"`
 	// Sample is the header Loggia-Sample: some chunks of the disk, by which the node chooses bases. It is optional.
 	Sample string `json:"-"`
+	// StoredSize is the header Loggia-Stored-Size: the bytes that the disk takes in an empty store, or 0 if that is unknown.
+	StoredSize int64 `json:"-"`
 }
 
 // Upload is the state of a disk upload.

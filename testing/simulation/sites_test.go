@@ -162,15 +162,34 @@ func TestSiteUploadStaysBesideItsBase(t *testing.T) {
 	})
 }
 
+// The second store holds the disk's data, but neither its virtual size nor that of an interrupted upload.
+func TestSiteSparseUploadLeavesAFullStore(t *testing.T) {
+	withSmallSite(t, 1<<20, []string{"a1", "b1"}, func(c *deltaCluster) {
+		ctx := c.t.Context()
+		c.publish(c.smallDisk(), "b")
+		c.addStoreToB(5 << 20)
+		cl := c.client("b")
+		defer cl.Close()
+		_, err := cl.OpenUpload(ctx, v1.UploadRequest{ID: uuid.NewString(), Size: 1 << 30, Base: []string{}})
+		c.check(err)
+		e := &entry{disk: slices.Concat(c.newDisk(2), make([]byte, 6<<20))}
+		request := v1.UploadRequest{ID: uuid.NewString(), Size: e.disk.Size(), Base: []string{"g/i/1.0.1"}}
+		same := func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }
+		options := publish.Options{Pool: buffer.New(32 << 20), Workers: 1, TempDir: c.dir}
+		_, _, err = cl.PublishDisk(ctx, same, e.disk, options, nil)
+		c.check(err)
+	})
+}
+
 // The second store is larger than what the first has received when it fills, but is not known to hold the disk.
 func TestSiteOversizedUploadFillsOnlyOneStore(t *testing.T) {
-	for _, capacity := range []int64{7 << 20, 0} {
+	for _, capacity := range []int64{5 << 20, 0} {
 		withSmallSite(t, 1<<20, []string{"a1", "b1"}, func(c *deltaCluster) {
 			c.publish(c.smallDisk(), "b")
 			c.addStoreToB(capacity)
 			cl := c.client("b")
 			defer cl.Close()
-			e := &entry{disk: slices.Concat(c.newDisk(2), make([]byte, 6<<20))}
+			e := &entry{disk: slices.Concat(c.newDisk(5), make([]byte, 3<<20))}
 			request := v1.UploadRequest{ID: uuid.NewString(), Size: e.disk.Size(), Base: []string{"g/i/1.0.1"}}
 			same := func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }
 			options := publish.Options{Pool: buffer.New(32 << 20), Workers: 1, TempDir: c.dir}

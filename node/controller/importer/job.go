@@ -13,6 +13,7 @@ import (
 	"loggia/api/authn"
 	"loggia/api/chunks"
 	"loggia/api/sample"
+	"loggia/api/storedsize"
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/diskformat"
@@ -168,6 +169,23 @@ func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 }
 
 func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk, workers int) error {
+	if j.measured.ID == r.ID {
+		r.StoredSize = j.measured.StoredSize
+	}
+	options := publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: workers}
+	err := l.upload(ctx, j, r, disk, options)
+	if !storedsize.Requested(err) {
+		return err
+	}
+	if r.StoredSize, err = storedsize.Measure(ctx, disk, options); err != nil {
+		return err
+	}
+	j.measured = r
+	j.retryTimeout.Progressed()
+	return l.upload(ctx, j, r, disk, options)
+}
+
+func (l *Loop) upload(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk, options publish.Options) error {
 	u, err := l.o.Uploads.Open(ctx, r)
 	if err != nil || u.State == string(gallery.UploadCompleted) {
 		return err
@@ -175,7 +193,6 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 	if u, err = l.o.Uploads.Take(ctx, r); err != nil || u.State == string(gallery.UploadCompleted) {
 		return err
 	}
-	options := publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: workers}
 	options.Progress = func(p publish.Progress) { j.live.Set(v1.ImportStoring, p.AllocatedRead, p.Allocated) }
 	res, err := publish.Run(ctx, remote{l.o.Uploads, r.ID, j.retryTimeout}, disk, options)
 	if errors.Is(err, gallery.ErrQuota) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"loggia/api/chunks"
+	v1 "loggia/api/v1"
 	"loggia/diskformat"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -131,6 +132,9 @@ type job struct {
 
 	// osOf is set for the OS disk of a version, if the cluster can record that it is BIOS-only.
 	osOf *gallery.VersionRef
+
+	// measured is the last request for which the stored size had to be measured.
+	measured v1.UploadRequest
 
 	// The results of earlier attempts.
 	biosOnly                   bool

@@ -71,6 +71,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return u.Get(r.ID)
 	}
 
+	s.storedSize.Store(max(r.StoredSize, 0))
 	if err := u.begin(ctx, s, r, row, u.takeMove(row)); err != nil {
 		u.drop(id, s)
 		return v1.Upload{}, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/api/storedsize"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/diskspace"
@@ -98,34 +99,43 @@ func (u *Uploads) leaveFullStore(ctx context.Context, s *session, refusal error)
 	if len(others) == 0 || raftclient.ClusterVersion(u.o.State) < feature.StoreChoice {
 		return storeError(refusal)
 	}
-	if u.planMove(ctx, upload, others) {
+	measured := s.storedSize.Load()
+	if u.planMove(ctx, upload, cmp.Or(measured, upload.Size, 1), others) {
 		const message = "its store is full; open it again to continue in another store"
 		return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: string(upload.ID), Message: message}
 	}
-	return &gallery.Error{Kind: gallery.ErrLimit, Op: "upload", Err: failure.Brief(refusal),
-		Message: "no other store is known to have space for the whole disk, so add space, or start a fresh upload to try one anyway"}
+	refused := &gallery.Error{Kind: gallery.ErrLimit, Op: "upload", Err: failure.Brief(refusal),
+		Message: "no other store is known to have space for the whole disk (a bucket needs s3.quota), " +
+			"so add space, or start a fresh upload without bases to try one anyway"}
+	if measured == 0 && slices.ContainsFunc(others, func(other *gallery.Store) bool { return u.space(other).Usable() > 0 }) {
+		refused.Field = storedsize.Target
+	}
+	return refused
 }
 
-// planMove chooses one of some stores for an upload, and reports whether there is one. The next Take moves the upload
-// there. Only the disk's size bounds what it will write, so the store must be known to have that much space, beside
-// its other uploads. An oversized upload would otherwise fill one store after another.
-func (u *Uploads) planMove(ctx context.Context, upload gallery.Upload, stores []*gallery.Store) bool {
+// planMove chooses one of some stores for an upload that writes up to size bytes, and reports whether there is one. The
+// next Take moves the upload there. The store must be known to have that much space, beside the other uploads that have
+// moved to it. An oversized upload would otherwise fill one store after another.
+func (u *Uploads) planMove(ctx context.Context, upload gallery.Upload, size int64, stores []*gallery.Store) bool {
 	for _, s := range stores {
 		u.o.Repos.PollCapacity(ctx, s.ID) // it may be on the file system that the upload has just filled
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	expected := map[gallery.StoreID]int64{}
-	for _, other := range u.o.State.View().Uploads() {
-		if other.State == gallery.UploadOpen && other.ID != upload.ID {
-			expected[cmp.Or(u.moves[other.ID], other.Store)] += other.Size
+	for id, promised := range u.moved {
+		if other := u.o.State.View().Upload(id); other == nil || other.State != gallery.UploadOpen {
+			delete(u.moved, id)
+		} else if id != upload.ID {
+			expected[cmp.Or(u.moves[id], other.Store)] += promised
 		}
 	}
-	stores = slices.DeleteFunc(stores, func(s *gallery.Store) bool {
-		return u.space(s).Usable() < diskspace.WithOverhead(max(upload.Size, 1)+expected[s.ID]) // 0 if it is unknown
+	stores = slices.DeleteFunc(slices.Clone(stores), func(s *gallery.Store) bool {
+		return u.space(s).Usable() < diskspace.WithOverhead(size+expected[s.ID]) // 0 if it is unknown
 	})
 	if len(stores) > 0 {
-		u.moves[upload.ID] = u.bestStore(stores, "", upload.Size).ID
+		u.moves[upload.ID] = u.bestStore(stores, "", size).ID
+		u.moved[upload.ID] = size
 	}
 	return len(stores) > 0
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -94,6 +95,7 @@ type Uploads struct {
 	requested map[gallery.UploadID]time.Time       // the last request for an upload; see Confirm
 	losses    map[gallery.UploadID]int             // commits at which the store lacked data; see limitLosses
 	moves     map[gallery.UploadID]gallery.StoreID // see planMove
+	moved     map[gallery.UploadID]int64           // the space that planMove has promised to open uploads
 	abandoned []idleUpload                         // largest first; see WatchIdle
 }
 
@@ -112,6 +114,7 @@ type session struct {
 	over   bool // removed from Uploads; nothing may be opened in it any more
 
 	reservation reservation
+	storedSize  atomic.Int64 // v1.UploadRequest.StoredSize
 
 	slot   *admission.Slot
 	client admission.Client
@@ -131,6 +134,7 @@ func New(o Options) *Uploads {
 		requested: map[gallery.UploadID]time.Time{},
 		losses:    map[gallery.UploadID]int{},
 		moves:     map[gallery.UploadID]gallery.StoreID{},
+		moved:     map[gallery.UploadID]int64{},
 		slots:     admission.New(sessionLimits),
 	}
 }
