@@ -19,8 +19,8 @@ import (
 
 // Uploads finds the node that holds an upload.
 type Uploads interface {
-	// Confirm brings the state up to date if the upload may have moved.
-	Confirm(ctx context.Context, id string)
+	// Confirm brings the state up to date if the upload may have moved. It fails if the node cannot tell whether the upload exists.
+	Confirm(ctx context.Context, id string) error
 	// Holder returns the node that holds the upload, unless this node can serve the request.
 	Holder(id string) (gallery.NodeID, bool)
 }
@@ -43,7 +43,10 @@ const (
 // FindHolder runs before the permission check, which needs the upload's row.
 func (rt *Router) FindHolder(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		rt.o.Uploads.Confirm(r.Context(), r.PathValue("id"))
+		if err := rt.o.Uploads.Confirm(r.Context(), r.PathValue("id")); err != nil {
+			rt.Refuse(w, r, err)
+			return
+		}
 		next.ServeHTTP(w, r)
 	})
 }

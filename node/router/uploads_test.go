@@ -19,7 +19,7 @@ import (
 	"loggia/transfer/publish"
 )
 
-func (uploads) Confirm(context.Context, string)        {}
+func (uploads) Confirm(context.Context, string) error  { return nil }
 func (u uploads) Holder(string) (gallery.NodeID, bool) { return u.holder, u.holder != "" }
 
 // forwarder returns the upload routes of a node that does not hold the upload. Served locally, they respond with 418.

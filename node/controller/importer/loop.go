@@ -329,7 +329,8 @@ func (l *Loop) do(ctx context.Context, j job) {
 			return
 		}
 
-		if errors.Is(err, gallery.ErrStaleRepository) { // everything was stored, but garbage collection has removed some of it
+		// Neither a garbage collection that has removed stored data nor a wait for a leader is a lack of progress.
+		if errors.Is(err, gallery.ErrStaleRepository) || errors.Is(err, gallery.ErrNoLeader) {
 			j.retryTimeout.Progressed()
 		}
 		reason, final := reasonOf(err)

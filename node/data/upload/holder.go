@@ -15,27 +15,37 @@ import (
 const confirmAfter = 400 * time.Millisecond
 
 // refreshState brings the state up to date if a load balancer may have sent the client's last request to another node.
-func (u *Uploads) refreshState(ctx context.Context) {
-	if len(u.o.State.View().Nodes(u.o.Region)) > 1 {
-		_, _, _ = u.o.Reads.Barrier(ctx, raftclient.Default) // without a leader, the local state serves
+// Without a leader, the local state serves an upload that it has. For any other, refreshState waits for an election and
+// then fails with gallery.ErrNoLeader, so that the client or its load balancer tries another node.
+func (u *Uploads) refreshState(ctx context.Context, id gallery.UploadID) error {
+	if len(u.o.State.View().Nodes(u.o.Region)) <= 1 {
+		return nil
 	}
+	_, stale, err := u.o.Reads.Barrier(ctx, raftclient.Default)
+	if stale && u.o.State.View().Upload(id) == nil {
+		_, _, err = u.o.Reads.Barrier(ctx, raftclient.Strong)
+	}
+	return err
 }
 
 // Confirm brings the state up to date if another node of the region may have created or taken over the upload
-// without this node's knowledge. Without a leader it returns after a short wait.
-func (u *Uploads) Confirm(ctx context.Context, id string) {
+// without this node's knowledge. Its errors are those of refreshState.
+func (u *Uploads) Confirm(ctx context.Context, id string) error {
 	key := gallery.UploadID(id)
 	u.mu.Lock()
 	last := u.requested[key]
 	u.mu.Unlock()
 	if u.o.Clock.Now().Sub(last) > confirmAfter {
-		u.refreshState(ctx)
+		if err := u.refreshState(ctx, key); err != nil {
+			return err
+		}
 	}
 	if u.o.State.View().Upload(key) != nil {
 		u.mu.Lock()
 		u.requested[key] = u.o.Clock.Now()
 		u.mu.Unlock()
 	}
+	return nil
 }
 
 // Holder returns the other node of this region that holds an open upload, if there is one.

@@ -7,9 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/nodetest"
+	"loggia/node/raftclient"
 )
 
 // laggingNode is node "self" with a session of upload "u". It learns of a change to the upload at its next barrier.
@@ -98,5 +100,29 @@ func TestOnlyNodeOfRegionNeedsNoBarrier(t *testing.T) {
 	n := newLaggingNode(t, "east")
 	if n.Confirm(t.Context(), "u"); n.barriers != 0 {
 		t.Errorf("%d barriers", n.barriers)
+	}
+}
+
+type leaderlessReads struct{}
+
+func (leaderlessReads) Barrier(_ context.Context, consistency string) (time.Duration, bool, error) {
+	if consistency == raftclient.Strong {
+		return 0, false, gallery.ErrNoLeader
+	}
+	return time.Minute, true, nil
+}
+
+func TestNodeWithoutLeaderLeavesUnknownUploadsToOthers(t *testing.T) {
+	const unknown = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
+	n := newLaggingNode(t, "west")
+	n.o.Reads = leaderlessReads{}
+	if err := n.Confirm(t.Context(), "u"); err != nil {
+		t.Errorf("its own upload: %v", err)
+	}
+	if err := n.Confirm(t.Context(), unknown); !errors.Is(err, gallery.ErrNoLeader) {
+		t.Errorf("another node's upload: %v, want ErrNoLeader", err)
+	}
+	if _, err := n.Open(t.Context(), v1.UploadRequest{ID: unknown}); !errors.Is(err, gallery.ErrNoLeader) {
+		t.Errorf("a new upload: %v, want ErrNoLeader", err)
 	}
 }

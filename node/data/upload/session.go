@@ -30,7 +30,9 @@ import (
 // Take makes this node the holder of an upload. It continues the node's session, or else opens one that adopts what
 // earlier sessions left in the store. If that store has refused the upload, it may start again in another (planMove).
 func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
-	u.Confirm(ctx, r.ID)
+	if err := u.Confirm(ctx, r.ID); err != nil {
+		return v1.Upload{}, err
+	}
 	id := gallery.UploadID(r.ID)
 	row := u.o.State.View().Upload(id)
 	if row == nil {

@@ -266,7 +266,10 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	}
 	kind := cmp.Or(gallery.ContentKind(r.Kind), gallery.ContentDisk)
 
-	u.refreshState(ctx) // the target and the bases may have been written through another node
+	// The target and the bases may have been written through another node.
+	if err := u.refreshState(ctx, gallery.UploadID(r.ID)); err != nil {
+		return v1.Upload{}, err
+	}
 	v := u.o.State.View()
 	target := r.Target
 	row := v.Upload(gallery.UploadID(r.ID))
