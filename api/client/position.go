@@ -93,3 +93,8 @@ func (c *Client) Target() string {
 func (c *Client) CurrentVersion(ctx context.Context, g, i, v string) (v1.Version, error) {
 	return fetch[v1.Version](ctx, c, versionPath(g, i, v), url.Values{"consistency": {"strong"}})
 }
+
+// CurrentMe is Me as a strong read. It waits for a node with a leader for as long as a write does.
+func (c *Client) CurrentMe(ctx context.Context) (v1.Identity, error) {
+	return fetch[v1.Identity](ctx, c, "/v1/acl/me", url.Values{"consistency": {"strong"}})
+}

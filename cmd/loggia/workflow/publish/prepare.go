@@ -24,6 +24,9 @@ type plan struct {
 // prepare applies the defaults and checks the rules that hold whether or not the version exists. It writes nothing.
 func (p Publisher) prepare(ctx context.Context, r Request) (plan, error) {
 	found, err := p.lookUp(ctx, r.Version)
+	if err == nil && p.Client.StateAge() > 0 { // a node without a leader has responded; the client now demands a newer state
+		found, err = p.lookUp(ctx, r.Version)
+	}
 	if err != nil {
 		return plan{}, err
 	}
@@ -124,7 +127,12 @@ func (p Publisher) regions(ctx context.Context, op string) (connected string, al
 		me, err := p.Client.Me(ctx)
 		return me.Region, nil, err
 	}
-	if err == nil && s.Leader == "" {
+	if err == nil && s.Leader == "" { // an election may be running, or another node may have a leader
+		var me v1.Identity
+		me, err = p.Client.CurrentMe(ctx)
+		s.Region = cmp.Or(me.Region, s.Region)
+	}
+	if errors.Is(err, gallery.ErrNoLeader) {
 		err = &gallery.Error{
 			Kind:    gallery.ErrNoLeader,
 			Op:      op,
