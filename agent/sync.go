@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"crypto/x509"
+	"errors"
 	"slices"
 
 	"loggia/api/v1"
@@ -23,6 +25,10 @@ func (s *syncer) Report() (v1.AgentSync, <-chan struct{}) {
 func (s *syncer) Failed(err error) {
 	if !s.Once && err.Error() != s.logged {
 		s.Log.Warn("cannot report to the cluster; the installed images stay", "error", err)
+		if errors.As(err, new(x509.UnknownAuthorityError)) && len(s.learned.CAs) > 0 {
+			s.Log.Info("the agent distrusts retired CAs; if you have restored a backup from before a CA rotation, "+
+				"stop the agent, set its ca, and delete this file", "file", s.connectionPath())
+		}
 	}
 	s.logged = err.Error()
 }

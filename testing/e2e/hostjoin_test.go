@@ -85,7 +85,7 @@ func TestAgentJoin(t *testing.T) {
 	token("--agent-address", balancer.URL, "--agent-ca", "system")
 	public.ok(t, join("public")...)
 	public.ok(t, join("public")...)
-	host.fails(t, 8, []string{"--cacert is ignored", "Set ca in the agent's file"},
+	host.fails(t, 8, []string{"--cacert is ignored", "Set ca in the agent's file", "connection.json"},
 		"agent", "--once", "--config", filepath.Join(dir, "public", "host.yaml"), "--cacert", ca)
 	token("--uses", "2", "--region", "a", "--agent-address", balancer.URL, "--agent-ca", ca)
 	host.ok(t, join("unnamed")...)

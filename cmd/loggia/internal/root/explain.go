@@ -88,7 +88,9 @@ func explainCertificate(cmd *cobra.Command, text string, err *tls.CertificateVer
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		reason = "the node's certificate is signed by an unknown authority"
 		if strings.HasPrefix(input.SubcommandPath(cmd), "agent") {
-			advice = "Set ca in the agent's file to the text of the current CA: ca.crt in a node's data directory, or the load balancer's."
+			advice = "Set ca in the agent's file to the text of the current CA: " +
+				"ca.crt in a node's data directory, or the load balancer's.\n" +
+				"  If you have restored a backup from before a CA rotation, also delete connection.json in the agent's state directory."
 		}
 	}
 	return strings.ReplaceAll(text, printable.Line(err.Error()), printable.Line(reason)) + "\n  " + advice
