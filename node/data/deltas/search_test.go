@@ -19,24 +19,24 @@ func (f readerFunc) ReadChunks(_ context.Context, _ []chunk.Ref, dst []byte) err
 
 func TestSearchEndsWhenItCannotSaveTime(t *testing.T) {
 	trees := &countedTrees{nodes: map[chunk.ID][]byte{}}
-	base, disk := trees.add(t, "disk", 140), trees.add(t, "disk", 170) // the search has 3 steps
+	base, disk := trees.add(t, "disk", 140), trees.add(t, "disk", 170) // the search has 3 steps, and in mode auto a probe
 	for name, c := range map[string]struct {
 		mode         string
 		first, later time.Duration
 		err          error
-		steps        int
+		reads        int
 	}{
-		"a near store":            {deltapolicy.Auto, time.Millisecond, time.Second, nil, 3},
+		"a busy machine":          {deltapolicy.Auto, 20 * time.Millisecond, 600 * time.Millisecond, nil, 4},
 		"a distant store":         {deltapolicy.Auto, 200 * time.Millisecond, 0, nil, 1},
 		"a store that slows down": {deltapolicy.Auto, time.Millisecond, 3 * time.Second, nil, 2},
 		"forced deltas":           {deltapolicy.Always, time.Second, 3 * time.Second, nil, 3},
 		"damage":                  {deltapolicy.Always, 0, 0, errors.New("bad frame"), 1},
 	} {
 		bubble.Test(t, func(t *testing.T) {
-			steps, delay := 0, c.first
+			reads, delay := 0, c.first
 			store := readerFunc(func([]byte) error {
 				time.Sleep(delay)
-				steps, delay = steps+1, c.later
+				reads, delay = reads+1, c.later
 				return c.err
 			})
 			var clock searchClock
@@ -44,8 +44,8 @@ func TestSearchEndsWhenItCannotSaveTime(t *testing.T) {
 			for err == nil && !index.Complete() {
 				err = clock.step(t.Context(), index, store, c.mode)
 			}
-			if err != nil || steps != c.steps {
-				t.Errorf("%s: %d steps, want %d; %v", name, steps, c.steps, err)
+			if err != nil || reads != c.reads {
+				t.Errorf("%s: %d reads, want %d; %v", name, reads, c.reads, err)
 			}
 		})
 	}
