@@ -11,6 +11,7 @@ peers       the same compared with other tools (STORE=minio, versitygw or filesy
 links       transfers over long and slow links, compared with s5cmd
 formats     xz, qcow2 and VMDK files, compared with qemu-img, xz and curl
 delta       bytes, time and memory of delta compression
+shapes      deltas of one update on ext4, XFS, NTFS, btrfs, EROFS and squashfs, compared with rsync and zstd
 feeds       downloads from a feed, compared with docker-registry
 crowd       1,000 slow readers, the disk cache and 10 stores, compared with nginx
 fleet       1,000 simulated agents on three nodes, and the deltas for 20 real ones
@@ -80,6 +81,12 @@ delta)
   scripts/setup.sh demo
   scripts/images.sh - v1 v2 v2b
   compare "${paths[@]}" "$@"
+  ;;
+shapes)
+  scripts/setup.sh shapes
+  scripts/shapes.sh "$LOGGIA_IMAGES/shapes"
+  name=delta
+  compare "${paths[@]}" -rows shapes,uploads "$@"
   ;;
 feeds)
   scripts/setup.sh demo test

@@ -2,9 +2,9 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# "all" does not include "boot", "emulated", "hosts", "keycloak", "kubernetes", "mounts", "systemd" or "peers", the tools that the benchmarks compare against.
+# "all" does not include "boot", "emulated", "hosts", "keycloak", "kubernetes", "mounts", "shapes", "systemd" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|wan|peers|boot|emulated|hosts|keycloak|kubernetes|mounts|systemd|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|wan|peers|boot|emulated|hosts|keycloak|kubernetes|mounts|shapes|systemd|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -65,6 +65,18 @@ demo mount mount
 demo qemu-img qemu-utils
 demo openssl openssl
 demo zstd zstd
+shapes mke2fs e2fsprogs
+shapes mkfs.xfs xfsprogs
+shapes mkfs.btrfs btrfs-progs
+shapes mkntfs ntfs-3g
+shapes wimlib-imagex wimtools
+shapes veritysetup cryptsetup-bin
+shapes mkfs.erofs erofs-utils
+shapes mksquashfs squashfs-tools
+shapes mount mount
+shapes ip iproute2
+shapes rsync rsync
+shapes zstd zstd
 boot qemu-system-x86_64 qemu-system-x86
 boot /usr/share/doc/qemu-block-extra qemu-block-extra
 boot syslinux syslinux
@@ -157,7 +169,7 @@ fi
 
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != emulated && $task != hosts && $task != keycloak && $task != kubernetes && $task != mounts && $task != systemd || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != emulated && $task != hosts && $task != keycloak && $task != kubernetes && $task != mounts && $task != shapes && $task != systemd || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0

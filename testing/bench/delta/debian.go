@@ -19,32 +19,42 @@ type pairs map[string][]result
 // the link has no limit or latency, and deltas are forced on.
 func (b *bench) compare(ctx context.Context, dir, name string, mbit, repetitions int, run job) (pairs, error) {
 	results := pairs{}
-	programs := []struct{ name, binary string }{{current, b.loggia}, {released, b.baseline}}
-	if b.baseline == "" {
-		programs = programs[:1]
-	}
 	link, config := fmt.Sprintf("at %d Mbit/s", mbit), ""
 	if mbit == 0 {
 		link, config = "on loopback", "deltas: {mode: always}\n"
 	}
+	return results, b.alternate(repetitions, func(program, binary string) error {
+		return withSites(ctx, dir, binary, mbit, config, func(s sites) error {
+			r, err := run(ctx, s)
+			if err == nil {
+				b.keepIn(results, program, name+" "+link, r)
+			}
+			return err
+		})
+	})
+}
+
+// alternate calls run for the release, if there is one, and for the current binary, in alternating order.
+func (b *bench) alternate(repetitions int, run func(program, binary string) error) error {
+	programs := []struct{ name, binary string }{{current, b.loggia}, {released, b.baseline}}
+	if b.baseline == "" {
+		programs = programs[:1]
+	}
 	for range repetitions {
 		slices.Reverse(programs)
 		for _, p := range programs {
-			err := withSites(ctx, dir, p.binary, mbit, config, func(s sites) error {
-				r, err := run(ctx, s)
-				if err == nil {
-					r.Job, r.Program = name+" "+link, p.name
-					results[p.name] = append(results[p.name], r)
-					b.keep(r)
-				}
-				return err
-			})
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", p.name, err)
+			if err := run(p.name, p.binary); err != nil {
+				return fmt.Errorf("%s: %w", p.name, err)
 			}
 		}
 	}
-	return results, nil
+	return nil
+}
+
+func (b *bench) keepIn(results pairs, program, job string, r result) {
+	r.Job, r.Program = job, program
+	results[program] = append(results[program], r)
+	b.keep(r)
 }
 
 func (b *bench) judgeBytes(name string, p pairs) {
@@ -58,9 +68,11 @@ func (b *bench) judgeTime(name string, p pairs) {
 }
 
 // replication sends an image to a region that has v1, and then verifies that region's store.
-func (b *bench) replication(image string) job {
+func (b *bench) replication(image string) job { return replicationOf(b.image("v1"), b.image(image)) }
+
+func replicationOf(before, after string) job {
 	return func(ctx context.Context, s sites) (result, error) {
-		if err := s.prepare(ctx, b.image("v1"), b.image(image)); err != nil {
+		if err := s.prepare(ctx, before, after); err != nil {
 			return result{}, err
 		}
 		r, err := s.replicate(ctx, newVersion, source, target)

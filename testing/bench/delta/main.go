@@ -38,6 +38,9 @@ var rows = []row{
 	{name: "tib", run: (*bench).tebibyte},
 	{name: "tib-dense", run: (*bench).denseTebibyte, optional: true},
 	{name: "mixed", run: (*bench).mixed},
+	{name: "shapes", run: (*bench).shapes, optional: true},
+	{name: "uploads", run: (*bench).uploads, optional: true},
+	{name: "untrimmed", run: (*bench).untrimmed, optional: true},
 }
 
 // bench is one run. Its exported fields go into the JSON.
@@ -71,7 +74,7 @@ func main() {
 	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
 	flag.StringVar(&b.baseline, "baseline", "bin/loggia-release", "the binary of the last release; empty: speed is not judged")
 	flag.StringVar(&b.images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw, v2.raw and v2b.raw")
-	flag.IntVar(&b.repetitions, "repetitions", 3, "runs of each binary in the rows fast and loopback")
+	flag.IntVar(&b.repetitions, "repetitions", 3, "runs of each binary in the rows that compare times")
 	out := flag.String("out", "bin/bench/delta", "directory of delta.json")
 	chosen := flag.String("rows", strings.Join(usual, ","), "rows to run, of "+strings.Join(all, ", "))
 	clusterlab.Main("delta", func(ctx context.Context) (err error) {

@@ -14,29 +14,36 @@ import (
 	"loggia/testing/harness/disks"
 )
 
-// zstd measures the making of patches. It accepts no base above 2 GiB, so it gets the images without their blocks of zeros.
+// zstd measures the making of patches for the Debian images.
 func (b *bench) zstd(ctx context.Context, dir string) error {
+	for _, c := range []struct{ job, image string }{{"patch for the rebuild", "v2"}, {"patch for the upgrade", "v2b"}} {
+		r, err := zstdPatch(ctx, dir, b.image("v1"), b.image(c.image))
+		if err != nil {
+			return err
+		}
+		r.Job = c.job
+		b.keep(r)
+	}
+	return nil
+}
+
+// zstdPatch makes a patch. zstd accepts no base above 2 GiB, so it gets the images without their blocks of zeros.
+func zstdPatch(ctx context.Context, dir, before, after string) (result, error) {
 	base := filepath.Join(dir, "base")
 	changed := filepath.Join(dir, "changed")
 	patch := filepath.Join(dir, "patch")
-	if err := withoutZeros(b.image("v1"), base); err != nil {
-		return err
+	if err := errors.Join(withoutZeros(before, base), withoutZeros(after, changed)); err != nil {
+		return result{}, err
 	}
-	for _, c := range []struct{ job, image string }{{"patch for the rebuild", "v2"}, {"patch for the upgrade", "v2b"}} {
-		if err := withoutZeros(b.image(c.image), changed); err != nil {
-			return err
-		}
-		cost, err := measure.Probe{}.Run(ctx, exec.Command("zstd", "-3", "-q", "-f", "--long=31", "--patch-from", base, changed, "-o", patch))
-		if err != nil {
-			return err
-		}
-		info, err := os.Stat(patch)
-		if err != nil {
-			return err
-		}
-		b.keep(result{Job: c.job, Program: "zstd -3 --patch-from", Bytes: info.Size(), Cost: cost})
+	cost, err := measure.Probe{}.Run(ctx, exec.Command("zstd", "-3", "-q", "-f", "--long=31", "--patch-from", base, changed, "-o", patch))
+	if err != nil {
+		return result{}, err
 	}
-	return nil
+	info, err := os.Stat(patch)
+	if err != nil {
+		return result{}, err
+	}
+	return result{Program: "zstd -3 --patch-from", Bytes: info.Size(), Cost: cost}, nil
 }
 
 func withoutZeros(from, to string) (err error) {
