@@ -38,7 +38,8 @@ func TestUpdatesCostWhatHasChanged(t *testing.T) {
 	t.Run("an image derives from another definition", func(t *testing.T) {
 		e := estimate(t, s.user, "g/web/1.0.0")
 		s.ok(t, "publish", derived, "g/web/1.0.0", "--regions", "a,b")
-		if up, on := sent(t, "g/web/1.0.0", 0), sent(t, "g/web/1.0.0", 1); up < mib/2 || max(up, e.Bytes) > mib || on > mib/5 {
+		// The replication reuses chunks, but makes no deltas against another definition.
+		if up, on := sent(t, "g/web/1.0.0", 0), sent(t, "g/web/1.0.0", 1); min(up, on) < mib/2 || max(up, on, e.Bytes) > mib {
 			t.Errorf("estimated %+v, uploaded %d, replicated %d", e, up, on)
 		}
 	})
@@ -53,18 +54,22 @@ func TestUpdatesCostWhatHasChanged(t *testing.T) {
 		s.ok(t, "publish", write([]byte("disk"), make([]byte, mib-4)), "own/i/1.0.0")
 		principal, writer := s.join(t, "writer")
 		s.ok(t, "acl", "role", "assign", "Contributor", principal.ID, "--scope", read[v1.Gallery](t, s.user, "gallery", "show", "own").ID)
-		sharesNothing := func(u user, version string) {
+		sharesNothing := func(u user, version string, bases ...string) {
 			e := estimate(t, u, version)
 			u.ok(t, "publish", derived, version)
-			if up := sent(t, version, 0); min(up, e.Bytes) < 2*mib || !slices.Equal(e.Bases, []string{"own/i/1.0.0"}) {
+			if up := sent(t, version, 0); min(up, e.Bytes) < 2*mib || !slices.Equal(e.Bases, bases) {
 				t.Errorf("%s: estimated %+v, uploaded %d", version, e, up)
 			}
 		}
-		sharesNothing(writer, "own/i/1.0.1")
+		sharesNothing(writer, "own/i/1.0.1", "own/i/1.0.0")
 		for _, version := range []string{"os/base/1.0.0", "g/web/1.0.0", "own/i/1.0.1"} {
 			s.ok(t, "version", "revoke", version, "--reason", "holds a secret")
 		}
-		sharesNothing(s.user, "own/i/1.0.2")
+		sharesNothing(s.user, "other/i/1.0.0")
+		writer.ok(t, "publish", derived, "own/i/1.0.2")
+		if up := sent(t, "own/i/1.0.2", 0); up > mib/5 {
+			t.Errorf("the fix of a revoked version uploaded %d bytes", up)
+		}
 	})
 	t.Run("a package has a seed", func(t *testing.T) {
 		gzipMagic := []byte{0x1f, 0x8b, 8} // a package is not unpacked

@@ -72,8 +72,8 @@ func TestChoice(t *testing.T) {
 		{"g/i/3.0.0", "ijkl", newest, "g/i/2.0.3"},
 		{"g/i/3.0.0", "efgh", newest + " g/i/2.0.0", "g/i/2.0.0"},
 		{"g/i/3.0.0", "wxyz", newest, "g/i/2.0.3"},
-		{"g/new/1.0.0", "opqrab", "h/os/1.0.0", "h/os/1.0.0"},
-		{"g/new/1.0.0", "stuvef", "h/os/2.0.0 g/i/2.0.0", "h/os/2.0.0"},
+		{"g/new/1.0.0", "opqrab", "h/os/1.0.0", ""},
+		{"g/new/1.0.0", "stuvef", "h/os/2.0.0 g/i/2.0.0", ""},
 		{"g/new/1.0.0", "s0123456789ABCDEF", "", ""},
 	} {
 		choice := versions.choice(t, c.target)

@@ -35,7 +35,7 @@ func (c Choice) ForUpload(ctx context.Context, m Manifests, s sample.Sample) []B
 	if len(s) == 0 {
 		return chosen
 	}
-	rest := c.besides(chosen)
+	rest := besides(chosen, append(c.Siblings(maxSiblings), c.others()...))
 	if len(rest) == 0 {
 		return chosen
 	}
@@ -64,10 +64,13 @@ func (c Choice) ForUpload(ctx context.Context, m Manifests, s sample.Sample) []B
 }
 
 // HasAlternative reports whether ForDeltas has another candidate than the first sibling.
-func (c Choice) HasAlternative() bool { return len(c.Siblings(2)) == 2 || len(c.others()) > 0 }
+func (c Choice) HasAlternative() bool { return len(c.Siblings(2)) == 2 }
 
 // ForDeltas returns the one base of a replication's deltas, or nil. The sample holds the chunks next to the missing ones.
 // The first sibling may resemble the new disk without sharing a chunk, so another base must have twice as much.
+//
+// Only siblings count. A replication has no caller whose rights could be checked, and the size of its deltas would tell
+// a publisher how closely a disk resembles one of another definition.
 func (c Choice) ForDeltas(ctx context.Context, m Manifests, s sample.Sample) (best *gallery.Disk) {
 	first := c.Siblings(1)
 	toBeat := len(s) / minShare
@@ -78,7 +81,7 @@ func (c Choice) ForDeltas(ctx context.Context, m Manifests, s sample.Sample) (be
 	if toBeat >= len(s) {
 		return best
 	}
-	rest := c.besides(first)
+	rest := besides(first, c.Siblings(maxSiblings))
 	for i, found := range shares(ctx, m, s, rest) {
 		if n := len(s) - len(without(s, found)); n > toBeat {
 			best, toBeat = rest[i].Disks[0], n
@@ -88,9 +91,9 @@ func (c Choice) ForDeltas(ctx context.Context, m Manifests, s sample.Sample) (be
 }
 
 // besides returns the candidates that are not chosen yet.
-func (c Choice) besides(chosen []Base) []Base {
+func besides(chosen, candidates []Base) []Base {
 	all := slices.Clone(chosen)
-	for _, b := range append(c.Siblings(maxSiblings), c.others()...) {
+	for _, b := range candidates {
 		all = appendNew(all, b)
 	}
 	return all[len(chosen):]

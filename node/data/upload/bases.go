@@ -84,8 +84,10 @@ func (u *Uploads) chooseBases(ctx context.Context, v *state.View, target string,
 		return err == nil
 	}
 	versions := func(kind gallery.ArtifactKind) []*gallery.Disk {
-		choice := bases.Choice{State: v, Target: versionOf(id, kind), Usable: func(row *gallery.ImageVersion, d gallery.VersionDisk) bool {
-			return v.Withheld(row.Ref, state.Owner) == nil && usable(d.Disk)
+		ref := versionOf(id, kind)
+		choice := bases.Choice{State: v, Target: ref, Usable: func(row *gallery.ImageVersion, d gallery.VersionDisk) bool {
+			sibling := v.Image(row.Ref.ImageRef) == v.Image(ref.ImageRef) // a revoked version is the best base of its fix
+			return (sibling || v.Withheld(row.Ref, state.Owner) == nil) && usable(d.Disk)
 		}}
 		return bases.Disks(choice.ForUpload(ctx, bases.InStores{State: u.o.State, Repos: u.o.Repos}, sample.Parse(s.sample)))
 	}
