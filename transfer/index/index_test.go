@@ -519,3 +519,20 @@ func TestSpool(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordsOfOneFrameShareTheirReads(t *testing.T) {
+	p, ids := together()
+	s := write(t, 0, p)[0]
+	counted := &reads{ReaderAt: s.r}
+	s.r = counted
+	for want, id := range ids {
+		got := -1
+		if err := s.Records(id, func(number int, _ Pack) { got = number }); err != nil || got != want {
+			t.Fatalf("chunk %d has the record %d: %v", want, got, err)
+		}
+	}
+	// A frame takes 3 reads. The race detector drops a quarter of the scratch buffers.
+	if most := 2 * len(ids); counted.n > most {
+		t.Errorf("%d reads, want at most %d", counted.n, most)
+	}
+}

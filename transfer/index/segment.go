@@ -262,6 +262,9 @@ func (s *Segment) entries(r *scratch, at, n uint32) ([]byte, error) {
 }
 
 func (s *Segment) locate(r *scratch, id chunk.ID, frame uint32) (Location, bool, error) {
+	if r.last.number == frame && r.last.frame.chunks > 0 {
+		return s.findInLastFrame(r, id)
+	}
 	f, err := s.frame(r, frame)
 	if err != nil {
 		return Location{}, false, err
