@@ -2,6 +2,7 @@ package gc
 
 import (
 	"context"
+	"io"
 	"slices"
 	"testing"
 
@@ -54,10 +55,23 @@ func (r refusesCondemn) Report(ctx context.Context, c command.Command) (command.
 	return r.harness.Report(ctx, c)
 }
 
+// flipFrames corrupts the first three quarters of a pack, since the live half of its frames may come first or last.
+func (r *harness) flipFrames(key string) {
+	body, err := r.Faults.Get(r.T.Context(), key, 0, -1)
+	r.Must(err)
+	defer body.Close()
+	data, err := io.ReadAll(body)
+	r.Must(err)
+	for at := 100; at < len(data)/4*3; at += 4 << 10 {
+		data[at] ^= 1
+	}
+	r.Must(r.Faults.Put(r.T.Context(), key, data))
+}
+
 func TestFailedRunKeepsPacksThatMayBeNeeded(t *testing.T) {
 	for name, refuse := range map[string]func(r *harness, old string) error{
 		"the proposal may still be committed": func(*harness, string) error { return gallery.ErrUnknownOutcome },
-		"the original is lost":                func(r *harness, old string) error { r.Flip(old); return gallery.ErrNotAllowed },
+		"the original is lost":                func(r *harness, old string) error { r.flipFrames(old); return gallery.ErrNotAllowed },
 	} {
 		r := halfDead(t)
 		old, _ := r.Objects("p/")
