@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"loggia/internal/digest"
 	"loggia/transfer/chunk"
+	"loggia/transfer/internal/verified"
 	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
 )
@@ -30,7 +32,7 @@ func (t trees) of(d Disk) manifest.Getter {
 	if t.run.Elsewhere == nil {
 		return t.view
 	}
-	return diskNodes{t, d}
+	return verified.Nodes{Getter: diskNodes{t, d}}
 }
 
 type diskNodes struct {
@@ -53,6 +55,8 @@ func (n diskNodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	}
 	node, err = n.run.Elsewhere.Node(ctx, n.disk, id)
 	switch {
+	case err == nil && digest.Of(node) != id:
+		return nil, manifest.ErrDamaged
 	case err == nil:
 		return node, nil
 	case errors.Is(err, repository.ErrMissing):

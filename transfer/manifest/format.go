@@ -7,6 +7,7 @@ import (
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
+	"loggia/transfer/internal/verified"
 )
 
 // Constants and limits of format version 1 (docs/reference/formats/repository.md).
@@ -152,7 +153,7 @@ func fetch(ctx context.Context, g Getter, id chunk.ID) ([]byte, error) {
 	if len(b) > MaxNode {
 		return nil, fmt.Errorf("%w: node %s of %d bytes", ErrLimit, id.Short(), len(b))
 	}
-	if digest.Of(b) != id {
+	if _, checked := g.(verified.Nodes); !checked && digest.Of(b) != id {
 		return nil, fmt.Errorf("%w: %s", ErrDamaged, id.Short())
 	}
 	return b, nil
