@@ -5,8 +5,10 @@ GO      ?= go
 BIN     := bin
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 
-# All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
-export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
+# All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo. Stack traces and
+# profiles need no DWARF, which costs compile time; use plain go build for a debugger.
+BUILD_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
+export GOFLAGS := $(strip $(filter-out $(BUILD_FLAGS) -buildvcs=%,$(GOFLAGS)) $(BUILD_FLAGS))
 export CGO_ENABLED := 0
 # The compiler and the linker are short-lived, and need about 20% less CPU time without garbage collection.
 ifeq ($(findstring -toolexec,$(GOFLAGS)),)
@@ -79,7 +81,7 @@ help-all: ## all targets
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-20s %s\n", $$1, $$2 }' Makefile
 
 build: ## build bin/loggia, a static binary
-	@$(COMPILE) -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
+	@$(COMPILE) -ldflags '-w -X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
 
 demo: build ## three regions on this machine: publish, delta, region loss, verified pull (IMAGE=file)
 	@$(COMPILE) -o $(BIN)/ ./testing/demo
@@ -128,7 +130,6 @@ check: check-format ## format, import rules, and vet and quick tests of the chan
 check-format:
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "gofmt would change:"; echo "$$bad"; exit 1; }
 
-# The build for macOS only has to compile, so it skips optimization and debug information.
 lint: export GOGC := 300
 lint: check-format $(STATICCHECK) $(ACTIONLINT) ## gofmt, vet and staticcheck, including tagged files; one step per statement; actionlint; generated assembly
 	$(GO) vet -tags $(ALL_TAGS) ./...
@@ -137,7 +138,6 @@ lint: check-format $(STATICCHECK) $(ACTIONLINT) ## gofmt, vet and staticcheck, i
 	$(ACTIONLINT) .github/workflows/*.yml
 	$(GO) -C scripts/sha256lanes vet .
 	$(GO) -C scripts/sha256lanes run . | cmp - internal/digest/lanes_amd64.s || { echo "the assembly is stale: run make generate"; exit 1; }
-	GOOS=darwin GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o /dev/null ./cmd/loggia
 
 lint-web: web/node_modules ## ESLint and tsc on the console
 	cd web && npx --no eslint . && npx --no tsc
@@ -247,7 +247,9 @@ test-browser: build web/node_modules ## the web console in Chromium, with axe-co
 	@$(GO) -C testing/harness/oidcop build -o $(CURDIR)/$(BIN)/oidcop .
 	node --test --test-concurrency=1 --test-reporter=spec web/test/*.test.js
 
-test-dist: ## build and check this platform's packages and the Helm chart
+# The build for macOS only has to compile, so it skips optimization.
+test-dist: ## build and check this platform's packages and the Helm chart; compile for macOS
+	GOOS=darwin GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o /dev/null ./cmd/loggia
 	@scripts/setup.sh test-dist
 	@$(MAKE) --no-print-directory dist TARGETS=linux/$$($(GO) env GOHOSTARCH)
 	@packaging/check.sh
