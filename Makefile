@@ -14,7 +14,7 @@ export CGO_ENABLED := 0
 ifeq ($(findstring -toolexec,$(GOFLAGS)),)
 GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
 endif
-ALL_TAGS := full,clients,devices,realimages,hosts,gray,soak,boot
+ALL_TAGS := full,clients,devices,realimages,hosts,gray,soak,boot,compare
 COMPILE  := scripts/compile-progress.sh $(GO) build -v
 
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
@@ -65,7 +65,7 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test test-repeat cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: simulate-calm simulate-liveness test-wan simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: generate test-emulated docs manual lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: qualify test-integration test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
+.PHONY: test-compare qualify test-integration test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
 
@@ -197,6 +197,11 @@ test-full: ## all tests, with the race detector, real S3 servers and network nam
 	@$(GO) run ./scripts/s3install
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@GO=$(GO) scripts/test-full.sh 2>&1 | $(BIN)/testreport
+
+test-compare: build ## commands, requests, a Go program and a rolling upgrade beside the last release (needs the Git history)
+	@source=$$(scripts/release-source.sh) && $(GO) -C "$$source" build -o $(LOGGIA_BIN)-release ./cmd/loggia && \
+		$(GO) test -tags compare -count=1 -v -parallel 5 -timeout 25m ./testing/compat/lastrelease \
+		-loggia $(LOGGIA_BIN) -released $(LOGGIA_BIN)-release -source "$$source" $(ARGS)
 
 test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodified, against three regions
 	@scripts/setup.sh test clients
