@@ -38,9 +38,12 @@ var rows = []row{
 	{name: "tib", run: (*bench).tebibyte},
 	{name: "tib-dense", run: (*bench).denseTebibyte, optional: true},
 	{name: "mixed", run: (*bench).mixed},
+	{name: "cpu", run: (*bench).cpu, optional: true},
 	{name: "shapes", run: (*bench).shapes, optional: true},
 	{name: "uploads", run: (*bench).uploads, optional: true},
 	{name: "untrimmed", run: (*bench).untrimmed, optional: true},
+	{name: "far-bucket", run: (*bench).farBucket, optional: true},
+	{name: "untrimmed-large", run: (*bench).largeUntrimmed, optional: true},
 }
 
 // bench is one run. Its exported fields go into the JSON.
