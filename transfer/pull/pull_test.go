@@ -294,7 +294,7 @@ func (g *rig) device(b []byte, change func(*Options)) Progress {
 	if err := p.join(g.t.Context(), inflight.Usual, requestMemory); err != nil {
 		g.t.Fatal(err)
 	}
-	if p.root, err = manifest.Open(g.t.Context(), streamed{tree, nil}, g.d.Root); err != nil {
+	if p.root, err = manifest.Open(g.t.Context(), p.streamed(tree), g.d.Root); err != nil {
 		g.t.Fatal(err)
 	}
 	if err := errors.Join(p.fill(g.t.Context(), func() {}, tree), out.close(true)); err != nil {
