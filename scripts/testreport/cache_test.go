@@ -32,7 +32,7 @@ func TestCachedRuns(t *testing.T) {
 	run := func(passes bool, lines ...string) {
 		t.Helper()
 		cmd := exec.Command(script, "2", "./...", "-json", "-vet=off")
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0")
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOFLAGS=-trimpath -gcflags=all=-dwarf=false", "CGO_ENABLED=0")
 		events, err := cmd.CombinedOutput()
 		if (err == nil) != passes {
 			t.Fatalf("the script ended with %v:\n%s", err, events)

@@ -33,7 +33,7 @@ func TestRepeatedRuns(t *testing.T) {
 	}
 	cmd := exec.Command(script, "2", "./...", "-test.timeout", "1m")
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "ROUNDS=2", "PROCESS_ROUNDS=1", "LOGGIA_SUITE_SEED=1")
+	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath -gcflags=all=-dwarf=false", "CGO_ENABLED=0", "ROUNDS=2", "PROCESS_ROUNDS=1", "LOGGIA_SUITE_SEED=1")
 	events, err := cmd.CombinedOutput()
 	if err == nil {
 		t.Errorf("the script has ignored the failures:\n%s", events)
