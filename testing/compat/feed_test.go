@@ -22,6 +22,7 @@ var pinnedIndexes = map[uint32]string{
 	15: "ad89e7f55bd37a8085ed92043da931a4cf386418759ce9fd33423296b9f6f6c8",
 	16: "fbbad734f5490e926f9fe0ea9d6fd163b03fe4b8c0bf63ec347796c1e95f5b97",
 	17: "f365d448ca080b8c086d0c03df1ce3c672498d3594c5af9786117e053d84c600",
+	18: "7819f866c44d7dbfb7ea537e2c920b89ef5c4ce7ad5517fddd1072794bd8f9a2",
 }
 
 func TestFeedDigestsOfReleasedVersions(t *testing.T) {
