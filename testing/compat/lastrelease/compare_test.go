@@ -76,8 +76,8 @@ func compareSessions(t *testing.T, oldClient, newClient string, play func(*sessi
 }
 
 var (
-	subcommand = regexp.MustCompile(`(?m)^([a-z-]+)\t`)
-	flagLine   = regexp.MustCompile(`(?m)^ +(-\w, )?(--[\w-]+(?: \w+)?)  .*?(\(default [^:]*\))?$`)
+	subcommand = regexp.MustCompile(`(?m)^([a-z][a-z-]*)\t`)
+	flagLine   = regexp.MustCompile(`(?m)^ +(-\w, )?(--[\w-]+(?: \w+)?)  .*?(\(default [^:\n]*\))?$`)
 	aliasLine  = regexp.MustCompile(`Aliases:\n +(.*)`)
 )
 

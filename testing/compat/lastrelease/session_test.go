@@ -99,7 +99,7 @@ func (s *session) expand(text string) string {
 
 // timingDependent matches the steps whose numbers depend on timing or on the machine.
 var timingDependent = regexp.MustCompile(`^(GET /v1/)?(status( -o json)?$|members|store|region (list|show)|regions|doctor|cost|usage|` +
-	`activity|rollout|verify --region|operator (collect|backup|raft))`)
+	`activity|rollout|feed|bundle show|verify --region|operator (collect|backup|raft))`)
 
 func (s *session) record(step, out, stderr string, facts ...string) {
 	facts = append(facts, factsOf(strings.ReplaceAll(out, s.dir, "*"), timingDependent.MatchString(step))...)
