@@ -160,7 +160,7 @@ func (in *installation) rejoin(from *manualPage) {
 	in.awaitVoters(in.t)
 }
 
-// reloadBalancer starts HAProxy anew with a CA file of the working directory.
+// reloadBalancer restarts HAProxy with a CA file of the working directory.
 func (in *installation) reloadBalancer(ca string) {
 	if in.balancer != nil {
 		in.balancer.kill(in.t)
