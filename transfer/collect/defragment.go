@@ -170,7 +170,11 @@ func (d *defragmenter) endExtent() error {
 // mayBeScattered spares most extents a lookup for each chunk. It measures the records that a reader finds, and samples
 // them for duplicates, which can hide scatter until they are deleted.
 func (d *defragmenter) mayBeScattered(chunks []located, total int) (bool, error) {
-	if layoutOf(chunks, total).exceeds(suspectTolerance) {
+	l, tolerance := layoutOf(chunks, total), suspectTolerance
+	if l.oldest == l.newest && !d.first.Leases[l.newest] { // one build has stored it all, so it is settled
+		tolerance *= settledTolerance
+	}
+	if l.exceeds(tolerance) {
 		return true, nil
 	}
 	samples, records := min(len(chunks), samplesPerExtent), 0
