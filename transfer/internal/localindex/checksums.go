@@ -11,9 +11,11 @@ import (
 // blockSize is how many bytes of a segment share a checksum. The checksums take 1.9 MB for each TB of unique data.
 const blockSize = 4096
 
+const maxRead = 64 * blockSize
+
 var (
 	castagnoli  = crc32.MakeTable(crc32.Castagnoli)
-	readBuffers = sync.Pool{New: func() any { return new([64 * blockSize]byte) }}
+	readBuffers = sync.Pool{New: func() any { return new([]byte) }}
 )
 
 // checksums has the CRC-32C of each block of a segment, from the very bytes that matched the segment's id. A file can
@@ -41,13 +43,15 @@ func (c *checksums) Write(b []byte) (int, error) {
 
 // read fills b from a file of the segment, and verifies the blocks that it touches. The range must be within c.size.
 func (c *checksums) read(file io.ReaderAt, b []byte, off int64) error {
-	buf := readBuffers.Get().(*[64 * blockSize]byte)
+	buf := readBuffers.Get().(*[]byte)
 	defer readBuffers.Put(buf)
 	end := min(c.size, (off+int64(len(b))+blockSize-1)/blockSize*blockSize)
 	for len(b) > 0 {
 		number := off / blockSize
 		start := number * blockSize
-		blocks := buf[:min(end-start, int64(len(buf)))]
+		length := int(min(end-start, maxRead))
+		*buf = slices.Grow((*buf)[:0], length)
+		blocks := (*buf)[:length]
 		if _, err := file.ReadAt(blocks, start); err != nil {
 			return err
 		}
