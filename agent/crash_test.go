@@ -40,6 +40,9 @@ func (h *host) killAt(n int) (point string) {
 // The quick run kills at every third point, and its seed chooses the first.
 func TestKillAtEveryStep(t *testing.T) {
 	random, stride := seeded.Rand(t), scale.Of(3, 1)
+	if testing.Short() {
+		stride = 8
+	}
 	release := func(h *host) { h.release("3.0.0") }
 	revoke := func(h *host) { h.revoke("2.0.0", "1.0.0") }
 	for name, tc := range map[string]struct {

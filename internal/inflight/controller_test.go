@@ -68,6 +68,9 @@ func TestWindowsFollowTheirEffect(t *testing.T) {
 		"16 transfers in 64 MiB":     {path: long, cores: 64, transfers: 16, memory: 64 << 20, rate: 160, requests: 2},
 		"4 transfers behind a limit": {path: limited(long, 20), cores: 16, transfers: 4, rate: 150, requests: 8},
 	} {
+		if testing.Short() && c.transfers == 0 { // the race detector needs only the cases that share a controller
+			continue
+		}
 		for _, upload := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, upload %v", name, upload), func(t *testing.T) {
 				m := &machine{path: cmp.Or(c.before, c.path), cores: c.cores, foreign: c.foreign, batch: c.batch, upload: upload}

@@ -335,6 +335,9 @@ func TestSegmentDuringConcurrentAdds(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 9, nil)
 	frames := g.frames(t, 300, 5, scale.Of(4000, 40_000))
+	if testing.Short() {
+		frames = frames[:100]
+	}
 	adding := make(chan struct{})
 	var work sync.WaitGroup
 	work.Go(func() {

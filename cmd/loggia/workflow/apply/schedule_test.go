@@ -109,7 +109,7 @@ func TestNoPrefixExposesMore(t *testing.T) {
 			}
 			for i, from := range files {
 				for j, to := range files {
-					if i == j {
+					if i == j || testing.Short() && j != i+1 {
 						continue
 					}
 					if name == "versions" { // from one lock to another, a deletion is refused
