@@ -100,6 +100,7 @@ func run(ctx context.Context, o options, out string) error {
 
 	r := results{Machine: measure.ThisMachine(), MiB: o.mib, Stages: slices.Concat(stages...)}
 	for _, s := range r.Stages {
+		s.record()
 		s.judge(&r.Verdicts, o.far)
 	}
 	return errors.Join(err, r.Print(os.Stdout), measure.WriteJSON(filepath.Join(out, "aging.json"), r), r.Err())

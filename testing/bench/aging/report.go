@@ -86,6 +86,19 @@ func (s stage) print(out io.Writer) error {
 	return err
 }
 
+// record offers the stage's table to the manual.
+func (s stage) record() {
+	for _, r := range rows {
+		if r.reference == freshStore {
+			measure.Record(fmt.Sprintf("%v, fresh: %s", s, r.name), r.value(regionResult{reads: s.Fresh}))
+		}
+		for _, region := range []string{home, replica} {
+			measure.Record(fmt.Sprintf("%v, %s, off: %s", s, region, r.name), r.value(s.Without.Regions[region]))
+			measure.Record(fmt.Sprintf("%v, %s, on: %s", s, region, r.name), r.value(s.With.Regions[region]))
+		}
+	}
+}
+
 func (s stage) judge(v *measure.Verdicts, timed bool) {
 	for _, region := range []string{home, replica} {
 		written := 100 * float64(s.With.Regions[region].Written) / float64(s.Builds) / float64(s.Fresh.Download.Bytes)

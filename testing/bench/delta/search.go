@@ -95,7 +95,8 @@ func (b *bench) largeUntrimmed(ctx context.Context, dir string) error {
 	if err := fillLarge(f); err != nil {
 		return err
 	}
-	return withSites(ctx, dir, b.loggia, 0, "deltas: {mode: always}\n", func(s sites) error {
+	o := clusterlab.Options{Loggia: b.loggia, Config: "deltas: {mode: always}\n", MemoryCap: clusterlab.MemoryCap(512<<20, &b.Verdicts)}
+	return withOptions(ctx, dir, o, func(s sites) error {
 		if _, err := s.Run(ctx, io.Discard, source, "publish", f.Name(), oldVersion, "--regions", source+","+target); err != nil {
 			return err
 		}

@@ -37,14 +37,21 @@ type sites struct {
 }
 
 // withSites runs job on two regions with a link of a rate; 0 is a link without a limit or latency.
-func withSites(ctx context.Context, dir, binary string, mbit int, config string, job func(sites) error) (err error) {
-	if dir, err = os.MkdirTemp(dir, "sites"); err != nil {
-		return err
-	}
-	o := clusterlab.Options{Loggia: binary, Dir: dir, LogLevel: "warn", Regions: []string{source, target}, Networks: true, Config: config}
+func withSites(ctx context.Context, dir, binary string, mbit int, config string, job func(sites) error) error {
+	o := clusterlab.Options{Loggia: binary, Config: config}
 	if mbit > 0 {
 		o.RTT, o.RateMbit = roundTrip, mbit
 	}
+	return withOptions(ctx, dir, o, job)
+}
+
+// withOptions runs job on two regions, each in its own network namespace.
+func withOptions(ctx context.Context, dir string, o clusterlab.Options, job func(sites) error) (err error) {
+	if dir, err = os.MkdirTemp(dir, "sites"); err != nil {
+		return err
+	}
+	o.Dir, o.LogLevel = dir, "warn"
+	o.Regions, o.Networks = []string{source, target}, true
 	c, err := clusterlab.New(ctx, o)
 	if err != nil {
 		return err

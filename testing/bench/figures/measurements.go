@@ -24,18 +24,25 @@ type measurement struct {
 
 var measurements = []measurement{
 	{"hashing", 1, "go test -run '^$' -bench Sums -count 5 ./internal/digest"},
-	{"copies", 1, bench("peers", "-baseline= -reps 3 -tools loggia,zstd-pipe,mc -jobs replicate-v2,pull-v1,pull-v2-with-v1")},
+	{"copies", 1, bench("peers", "-reps 4 -tools loggia,zstd-pipe,mc -jobs replicate-v2,pull-v1,pull-v2-with-v1")},
 	// The upgrade has its own cluster, because it would find its new packages in the rebuild.
-	{"upgrade", 1, bench("peers", "-baseline= -reps 3 -tools loggia,zstd-pipe -jobs replicate-v2b")},
-	{"long-links", 1, bench("links", "-baseline= -links long,lossy")},
-	{"short-links", 1, bench("links", "-baseline= -links cloud,near -mib 512")},
-	{"deltas", 3, bench("delta", "-baseline= -rows gain,bundle-upgrade")},
+	{"upgrade", 1, bench("peers", "-reps 4 -tools loggia,zstd-pipe -jobs replicate-v2b")},
+	{"long-links", 1, bench("links", "-links long,lossy")},
+	{"short-links", 1, bench("links", "-links cloud,near -mib 512")},
+	{"deltas", 3, bench("delta", "-rows upgrade,gain,bundle-upgrade")},
+	{"shapes", 3, bench("shapes", "-rows shapes,uploads")},
 	{"feeds", 1, bench("feeds", "-pulls 8")},
-	{"boot", 1, bench("boot", "-baseline= -kvm=false")},
-	{"hosts", 3, bench("fleet", "-baseline= -agents 10000 -real 0 -ramp 45s -idle 80s -watch 30s")},
+	{"boot", 1, bench("boot", "-kvm=false")},
+	{"hosts", 3, bench("fleet", "-agents 10000 -real 0 -ramp 45s -idle 80s -watch 30s")},
 	{"memory", 3, bench("memory", "-rows cores,concurrent -data 512 -mb 700")},
-	{"versions", 3, bench("many", "-baseline=")},
+	{"versions", 3, bench("many", "-versions 10000")},
 	{"crowds", 3, bench("crowd", `-nginx= -rows "^(feeds|pulls|agents|cache|stores)"`)},
+
+	// These are too long to repeat, so their figures come from results.Once.
+	{"full-disk", 1, bench("memory", "-rows full")},
+	{"large", 1, bench("large", "-cap 1024 -readable 50 -sizes 50,500,5000 -disks 1000 -rows uploads,replicate,rebuild,real,nbd,new-node,gc")},
+	{"aged", 1, bench("aging", "-mib 240 -modes rebuilt -builds 100")},
+	{"aged-year", 1, bench("aging", "-mib 48 -builds 365")},
 }
 
 func bench(name, flags string) string {

@@ -35,7 +35,7 @@ func generate(repository fs.FS) (map[string]string, error) {
 		all[m.name] = r
 	}
 	list := func(items ...string) []string { return items }
-	templates, err := template.New("blocks").Funcs(template.FuncMap{"list": list}).Parse(blockTemplates)
+	templates, err := template.New("blocks").Funcs(template.FuncMap{"list": list, "split": strings.Split}).Parse(blockTemplates)
 	if err != nil {
 		return nil, err
 	}

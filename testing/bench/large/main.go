@@ -29,6 +29,7 @@ type options struct {
 	readableGB             float64   // a store has skeletons beyond this
 	rows                   []row
 	timeout                time.Duration
+	capMiB                 uint
 }
 
 type results struct {
@@ -44,6 +45,7 @@ func main() {
 	flag.StringVar(&o.work, "work", os.TempDir(), "directory for the nodes and their stores")
 	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU profiles of the node in each job, which add to its CPU time")
 	flag.DurationVar(&o.timeout, "timeout", time.Hour, "time limit of a row, except for filling the store")
+	flag.UintVar(&o.capMiB, "cap", 0, "MiB to which the kernel limits each node and its page cache; 0: no cap")
 	baseline := flag.String("baseline", "", "the binary of the last release, which repeats the stages up to 50 GB; empty: speed is not judged")
 	sizes := flag.String("sizes", "50,500,5000", "the data of a store with many images, in GB; empty: none")
 	disks := flag.String("disks", "100,1000", "the data of a single disk, in GB; empty: none")
@@ -114,11 +116,12 @@ func run(ctx context.Context, o options, baseline, out string) error {
 	if err != nil {
 		return err
 	}
+	o.capMiB = uint(clusterlab.MemoryCap(int64(o.capMiB)<<20, &r.Verdicts) >> 20)
 	save := func() error { return measure.WriteJSON(filepath.Join(out, "large.json"), r) }
 	sites := o.stages()
 	r.Current = slices.Concat(sites...)
 	err = measureAll(ctx, o, "this build", sites, save)
-	recordSizing(r.Current)
+	recordFigures(r.Current)
 
 	if baseline != "" && err == nil {
 		fmt.Fprintln(os.Stderr, "repeating the small stages with the release")

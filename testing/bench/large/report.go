@@ -64,19 +64,21 @@ func (st *stage) peak() (most int64) {
 	return most
 }
 
-// recordSizing offers the figures of printSizing to the performance page.
-func recordSizing(stages []*stage) {
+// recordFigures offers the results to the manual.
+func recordFigures(stages []*stage) {
 	for _, st := range stages {
 		if _, ok := st.result(rowFill); !ok {
 			continue
 		}
 		measure.Record(fmt.Sprint(st, ": node MiB"), mebibytes(st.peak()))
 		measure.Record(fmt.Sprint(st, ": local disk MB"), float64(st.Contents.LocalBytes)/1e6)
-		if c, ok := st.result(rowCollect); ok {
-			measure.Record(fmt.Sprint(st, ": garbage collection s"), c.Wall.Seconds())
-		}
-		if c, ok := st.result(rowNewNode); ok {
-			measure.Record(fmt.Sprint(st, ": new node s"), c.UntilIdle.Seconds())
+		for row, c := range st.Costs {
+			if c.Failure == "" {
+				job := fmt.Sprintf("%s, %v: ", row, st)
+				measure.Record(job+"s", c.Wall.Seconds())
+				measure.Record(job+"CPU-s", c.CPU.Seconds())
+				measure.Record(job+"MiB", mebibytes(c.Peak))
+			}
 		}
 	}
 }

@@ -52,7 +52,7 @@ func withSite(ctx context.Context, o options, fn func(*site) error) (err error) 
 
 	regions := []string{otherRegion, measuredRegion}
 	s.cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: o.loggia, Dir: s.dir, Regions: regions,
-		LogLevel: "warn", Config: nodeConfig, EditConfig: s.enableProfiles})
+		LogLevel: "warn", Config: nodeConfig, EditConfig: s.enableProfiles, MemoryCap: int64(o.capMiB) << 20})
 	if err != nil {
 		return err
 	}

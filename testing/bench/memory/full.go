@@ -34,7 +34,7 @@ func (b *bench) runFull(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.Unsetenv(budget.MemoryVariable)) }()
 	b.c, err = clusterlab.New(ctx, clusterlab.Options{Loggia: b.Loggia, Dir: dir, Regions: []string{regionA, regionB},
-		S3: b.S3, LogLevel: "warn"})
+		S3: b.S3, LogLevel: "warn", MemoryCap: clusterlab.MemoryCap(fullBudget, &b.Verdicts)})
 	if err != nil {
 		return err
 	}
@@ -74,6 +74,7 @@ func (b *bench) keepFull(job string, c measure.Cost, err error) error {
 		return fmt.Errorf("%s: %w", job, err)
 	}
 	b.Full = append(b.Full, largeResult{job, current, c})
+	measure.RecordCost(job, c, regionA, regionB)
 	fmt.Printf("  %-16s  command %4s MiB  node a %4s MiB  node b %4s MiB  %6.1f CPU-s  %v\n", job, measure.MiB(c.RSS),
 		measure.MiB(node(c, regionA)), measure.MiB(node(c, regionB)), c.AllCPU().Seconds(), c.Wall.Round(time.Second))
 	peak := max(c.RSS, node(c, regionA), node(c, regionB))

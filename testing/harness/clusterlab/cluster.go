@@ -35,6 +35,7 @@ type Options struct {
 	S3In      string   // the entry of Extra in which the S3 server of a single region runs; empty: the region itself
 	S3Helper  []string // the command that calls ServeS3 with the appended arguments; defaults to Main's helper
 	Voters    int      // how many of the first regions vote; 0: all. The others run at a lower CPU priority.
+	MemoryCap int64    // bytes for each daemon and its page cache, which the kernel enforces; see the function MemoryCap
 	LogLevel  string
 	Config    string // further lines of every daemon's configuration
 	// EditConfig, if set, rewrites the configuration of a region's daemon before its first start.
@@ -49,6 +50,7 @@ type Cluster struct {
 	s3      map[string]*Bucket
 	ports   map[regionPort]int // nil with Networks
 	joined  []string           // the regions that Join has added
+	cgroups map[string]string  // directories by region, with MemoryCap
 	token   string
 	spawner *spawner
 	peak    int64 // highest peak RSS of a command started by Run, in bytes
@@ -63,7 +65,7 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 		}
 		o.S3Helper = []string{self, helperArg}
 	}
-	c := &Cluster{o: o, nodes: map[string]*Process{}, s3: map[string]*Bucket{}, spawner: newSpawner()}
+	c := &Cluster{o: o, nodes: map[string]*Process{}, s3: map[string]*Bucket{}, cgroups: map[string]string{}, spawner: newSpawner()}
 	if err := c.build(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
@@ -332,6 +334,10 @@ func (c *Cluster) Close() error {
 		if s != nil {
 			errs = append(errs, s.helper.Stop())
 		}
+	}
+	for region, dir := range c.cgroups {
+		errs = append(errs, os.Remove(dir))
+		delete(c.cgroups, region)
 	}
 	if c.Lab != nil {
 		errs = append(errs, c.Lab.Close())

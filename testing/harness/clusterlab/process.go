@@ -112,6 +112,10 @@ func (c *Cluster) Start(ctx context.Context, region string) error {
 	if c.raftRole(region) != "voter" && !slices.Contains(c.joined, region) {
 		args = append([]string{"nice", "-n", "19"}, args...)
 	}
+	args, err := c.capped(region, args)
+	if err != nil {
+		return fmt.Errorf("cap the memory of region %s: %w", region, err)
+	}
 	p, err := c.spawn(c.command(ctx, region, args[0], args[1:]...), filepath.Join(c.dir(region), "log"))
 	if err != nil {
 		return fmt.Errorf("start region %s: %w", region, err)
