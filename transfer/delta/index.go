@@ -31,9 +31,12 @@ type density struct {
 
 const maxGap = 8
 
-// density is high if the memory allows it. That also finds small files, of which a chunk holds several.
+// denseChunks is about 256 MiB. In a larger index, a high density saves few bytes for its CPU time.
+const denseChunks = 11_000
+
+// density is high in a small index. That also finds small files, of which a chunk holds several.
 func (x *Index) density() density {
-	if len(x.chunks) <= windowChunks/4 {
+	if len(x.chunks) <= denseChunks {
 		return density{sketchSize: maxSketch, minMatch: 3, minShared: 12, maxFill: 1}
 	}
 	return density{sketchSize: maxSketch / 4, minMatch: 2, minShared: 6, maxFill: 3}
