@@ -116,23 +116,17 @@ func (h *history) addBuild(ctx context.Context, n int) (err error) {
 	return sites.Wait()
 }
 
-func (h *history) measure(ctx context.Context) (stage, error) {
+// measure reads from one site at a time, because the others would slow down a timed download.
+func (h *history) measure(ctx context.Context) (s stage, err error) {
 	oldest, newest := h.kept[0], h.kept[len(h.kept)-1]
-	s := stage{Mode: h.mode, Builds: newest.number}
-	var sites errgroup.Group
-	sites.Go(func() (err error) {
-		s.With, err = h.with.measure(ctx, oldest, newest)
-		return err
-	})
-	sites.Go(func() (err error) {
-		s.Without, err = h.without.measure(ctx, oldest, newest)
-		return err
-	})
-	sites.Go(func() (err error) {
-		s.Fresh, err = h.measureFresh(ctx, newest)
-		return err
-	})
-	err := sites.Wait()
+	s = stage{Mode: h.mode, Builds: newest.number}
+	if s.With, err = h.with.measure(ctx, oldest, newest); err != nil {
+		return s, err
+	}
+	if s.Without, err = h.without.measure(ctx, oldest, newest); err != nil {
+		return s, err
+	}
+	s.Fresh, err = h.measureFresh(ctx, newest)
 	return s, err
 }
 

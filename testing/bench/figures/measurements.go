@@ -38,7 +38,7 @@ var measurements = []measurement{
 	{"versions", 3, bench("many", "-versions 10000")},
 	{"crowds", 3, bench("crowd", `-nginx= -rows "^(feeds|pulls|agents|cache|stores)"`)},
 
-	// These are too long to repeat, so their figures come from results.Once.
+	// These are too long to repeat.
 	{"full-disk", 1, bench("memory", "-rows full")},
 	{"large", 1, bench("large", "-cap 1024 -readable 50 -sizes 50,500,5000 -disks 1000 -rows uploads,replicate,rebuild,real,nbd,new-node,gc")},
 	{"aged", 1, bench("aging", "-mib 240 -modes rebuilt -builds 100")},

@@ -113,15 +113,6 @@ func (r *results) Of(format string, args ...any) (series, error) {
 	return r.Samples[name], nil
 }
 
-// Once is Of for a measurement of a single run, which the page must call that.
-func (r *results) Once(format string, args ...any) (series, error) {
-	name := fmt.Sprintf(format, args...)
-	if n := len(r.Samples[name]); n != 1 {
-		return nil, fmt.Errorf("%q has %d samples from %s, and needs 1", name, n, r.Command)
-	}
-	return r.Samples[name], nil
-}
-
 // Highest returns the highest sample of all figures whose names match a regular expression.
 func (r *results) Highest(pattern string) (number, error) {
 	matcher, err := regexp.Compile(pattern)
