@@ -23,8 +23,12 @@ const (
 	distantRead = 180 * time.Millisecond
 )
 
-// newIndex starts an index of the whole base, or of the window alone if the rest is slow to read or damaged.
-func (s *sending) newIndex(ctx context.Context, window delta.Window) (*delta.Index, error) {
+// newIndex starts an index of the whole base, or of the window alone if the rest is slow to read or damaged. latency is
+// that of the base's store so far.
+func (s *sending) newIndex(ctx context.Context, window delta.Window, latency time.Duration) (*delta.Index, error) {
+	if latency >= distantRead && s.engine.o.Mode != deltapolicy.Always {
+		return delta.NewNarrowIndex(ctx, s.base, s.disk, window)
+	}
 	limited, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
 	index, err := delta.NewIndex(limited, s.base, s.disk, window)
@@ -59,7 +63,7 @@ func (c *searchClock) step(ctx context.Context, index *delta.Index, base delta.R
 	return nil
 }
 
-// nearReader times the read of one chunk first, and fails if the store is distant.
+// nearReader times the read of one chunk first, and fails if the store has become distant.
 type nearReader struct{ delta.Reader }
 
 func (r nearReader) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byte) error {

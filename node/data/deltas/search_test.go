@@ -60,7 +60,26 @@ func TestDamageOutsideTheWindowLeavesANarrowIndex(t *testing.T) {
 	if _, err := delta.NewIndex(t.Context(), s.base, s.disk, window); err == nil {
 		t.Fatal("the search did not read the damaged leaf")
 	}
-	if _, err := s.newIndex(t.Context(), window); err != nil {
+	if _, err := s.newIndex(t.Context(), window, 0); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestDistantStoreIsSearchedOnlyForForcedDeltas(t *testing.T) {
+	trees := &countedTrees{nodes: map[chunk.ID][]byte{}}
+	s := &sending{engine: &Engine{}, base: trees.add(t, "disk", 140), disk: trees.add(t, "disk", 170)}
+	for _, c := range []struct {
+		mode     string
+		latency  time.Duration
+		searches bool
+	}{{deltapolicy.Auto, distantRead, false}, {deltapolicy.Auto, distantRead / 2, true}, {deltapolicy.Always, distantRead, true}} {
+		s.engine.o.Mode = c.mode
+		index, err := s.newIndex(t.Context(), delta.Window{End: math.MaxInt64}, c.latency)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if searches, _ := index.Searching(); searches != c.searches {
+			t.Errorf("%+v: got %v", c, searches)
+		}
 	}
 }
