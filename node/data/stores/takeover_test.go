@@ -133,6 +133,28 @@ func TestStoreOfTheOriginalIsRefused(t *testing.T) {
 	}
 }
 
+// slowDeletes lets the manager act on a refusal before the probe object is gone.
+type slowDeletes struct{ blobstore.Store }
+
+func (s slowDeletes) Delete(ctx context.Context, key string) error {
+	time.Sleep(time.Second)
+	return s.Store.Delete(ctx, key)
+}
+
+func TestRefusalLeavesNoProbeObject(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		bucket := memory.New(time.Now, 1<<40)
+		production, restored := restoredCopy(t, bucket, true)
+		access := faults.New(slowDeletes{bucket})
+		access.Add(faults.Rule{Op: faults.Put, Err: blobstore.ErrForbidden})
+		m, _ := runManager(t, restored, access, production)
+		access.Heal()
+		time.Sleep(time.Minute)
+		wantFault(t, m, "node one confirms")
+		wantGeneration(t, bucket, 1)
+	})
+}
+
 func TestLaterRecoveryAsksNoFormerMember(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		bucket := memory.New(time.Now, 1<<40)
