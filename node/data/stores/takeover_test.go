@@ -137,7 +137,7 @@ func TestStoreOfTheOriginalIsRefused(t *testing.T) {
 type slowDeletes struct{ blobstore.Store }
 
 func (s slowDeletes) Delete(ctx context.Context, key string) error {
-	time.Sleep(time.Second)
+	time.Sleep(identityInterval + time.Second)
 	return s.Store.Delete(ctx, key)
 }
 
