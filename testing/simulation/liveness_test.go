@@ -45,25 +45,30 @@ func TestLiveness(t *testing.T) {
 	first := seeded.Seed(t)
 	for i := range setting(t, "LOGGIA_SEEDS", 4) {
 		seed := first + uint64(i)
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
-			withLiveness(t, seed, livenessLayouts, func(l *liveness) {
-				l.chooseCore()
-				lasting := l.lastingOutage()
-				l.startWork()
-				for range l.rand.IntN(3) {
-					o := outage{maps.Clone(lasting.links), maps.Clone(lasting.frozenStores), maps.Clone(lasting.frozenNodes)}
-					for range 1 + l.rand.IntN(3) {
-						l.addFault(o, pick(l.sim, l.nodes))
-					}
-					l.impose(o)
-					<-time.After(time.Duration(1+l.rand.IntN(40)) * time.Second)
-				}
-				l.impose(lasting)
-				l.checkProgress()
-			})
-		})
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { runLivenessSeed(t, seed) })
 	}
+}
+
+// In this seed, only region b has a new version, and c asks the one node of b that cannot read their store.
+func TestLivenessWithOneFailingSourceNode(t *testing.T) { runLivenessSeed(t, 3145318208) }
+
+func runLivenessSeed(t *testing.T, seed uint64) {
+	t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
+	withLiveness(t, seed, livenessLayouts, func(l *liveness) {
+		l.chooseCore()
+		lasting := l.lastingOutage()
+		l.startWork()
+		for range l.rand.IntN(3) {
+			o := outage{maps.Clone(lasting.links), maps.Clone(lasting.frozenStores), maps.Clone(lasting.frozenNodes)}
+			for range 1 + l.rand.IntN(3) {
+				l.addFault(o, pick(l.sim, l.nodes))
+			}
+			l.impose(o)
+			<-time.After(time.Duration(1+l.rand.IntN(40)) * time.Second)
+		}
+		l.impose(lasting)
+		l.checkProgress()
+	})
 }
 
 // withLiveness runs a test in a new cluster with one of the layouts. Its first node leads.
