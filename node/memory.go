@@ -18,8 +18,11 @@ type memory struct {
 	decoder               *codec.Decoder
 }
 
-// packReserve lets small disks pass while packs for a slow store fill the pool.
-const packReserve = 4 << 20
+// The reserves let small disks pass while the packs for a slow store, and the frames that wait for them, fill their pools.
+const (
+	packReserve    = 4 << 20
+	scratchReserve = 2 << 20 // for one batch of an upload
+)
 
 // limitsOf returns the table that sizes a node's pools, caches and queues. A simulated node ignores the machine's memory.
 func limitsOf(m config.Memory, w World) budget.Node {
@@ -36,6 +39,7 @@ func limitsOf(m config.Memory, w World) budget.Node {
 func newMemory(limits budget.Node, spare *buffer.Spare) (*memory, error) {
 	m := &memory{packs: spare.NewPool(limits.Packs), reads: spare.NewClientPool(limits.Reads), scratch: spare.NewPool(limits.Scratch)}
 	m.packs.SetReserve(packReserve)
+	m.scratch.SetReserve(scratchReserve)
 	var err error
 	if m.encoder, err = codec.NewEncoder(limits.CodecWorkers, frame.MaxPlain); err != nil {
 		return nil, err

@@ -293,6 +293,9 @@ func TestCalmInterruptedBuildKeepsItsPlace(t *testing.T) {
 	})
 }
 
+// In this seed, the frames of a backfill wait for a slow store, and hold all scratch memory of a small node.
+func TestCalmUploadBesideABackfill(t *testing.T) { runCalmSeed(t, 2411821466) }
+
 // A recovery is no ordinary event, but the start of the second survivor is. The leader needs a moment to reach that node,
 // which meanwhile reads the catalog that the leader has written to their store.
 func TestCalmLateSurvivor(t *testing.T) {

@@ -110,7 +110,7 @@ func (b *intakeBatch) replaceBuffer(ctx context.Context, n int) error {
 	if b.extra {
 		ctx = buffer.WithExtra(ctx)
 	}
-	buf, err := b.s.Scratch.Get(ctx, n)
+	buf, err := b.s.Scratch.GetOrReserve(ctx, n, n)
 	if err != nil {
 		return fmt.Errorf("allocate batch buffer: %w", err)
 	}
