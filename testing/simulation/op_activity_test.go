@@ -4,6 +4,7 @@ package simulation
 
 import (
 	"context"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -20,12 +21,13 @@ type download struct {
 	content
 	what, caller string
 	began        time.Time
+	earliest     time.Time // the lowest time that its event may have
 	copies       bool
 }
 
 // expectEvent notes a download that the owner's activity log must show.
 func (s *sim) expectEvent(r reader, c content, began time.Time) {
-	d := download{content: c, what: r.what, caller: r.by.id, began: began, copies: r.copies}
+	d := download{content: c, what: r.what, caller: r.by.id, began: began, earliest: began.Add(-time.Second), copies: r.copies}
 	if r.anonymous {
 		d.caller = ""
 	}
@@ -37,6 +39,11 @@ func (s *sim) checkEvents() {
 	s.unlogged = slices.DeleteFunc(s.unlogged, func(d download) bool { return d.began.UnixNano() <= s.lastStop.Load() })
 	if s.disturbed() {
 		return
+	}
+	if len(s.unlogged) > 0 && time.Since(s.unlogged[0].began) > eventLimit/2 && slices.ContainsFunc(s.nodes, s.resumedClusterTime) {
+		for i, d := range s.unlogged {
+			s.unlogged[i].earliest = d.began.Add(-longestDowntime)
+		}
 	}
 	owners := slices.Clone(s.tenants)
 	for _, d := range s.unlogged {
@@ -53,7 +60,7 @@ func (s *sim) checkEvents() {
 		var page v1.ActivityPage
 		s.eventually(logged, t.user, s.nodes[0], "query the activity log", func(ctx context.Context, c *session) (err error) {
 			page, err = c.Activity(ctx, v1.ActivityQuery{Scope: t.scope(), Category: gallery.CategoryDataAccess,
-				Status: gallery.EventSucceeded, Since: oldest.began.Add(-time.Second), Limit: 1000})
+				Status: gallery.EventSucceeded, Since: oldest.earliest, Limit: 1000})
 			return err
 		})
 		s.unlogged = slices.DeleteFunc(s.unlogged, func(d download) bool { return slices.ContainsFunc(page.Value, d.matches) })
@@ -64,9 +71,20 @@ func (s *sim) checkEvents() {
 	}
 }
 
+// longestDowntime bounds how long a fault stops all nodes.
+const longestDowntime = time.Minute
+
+// resumedClusterTime reports whether a node has begun to lead without the other voters' times. Cluster time, which events
+// carry, is then behind by the downtime until it has caught up.
+func (s *sim) resumedClusterTime(m *machine) bool {
+	log, err := os.ReadFile(m.log.Name())
+	s.require(err)
+	return strings.Contains(string(log), "cluster time continues from the last Raft entry")
+}
+
 func (d download) matches(e gallery.Event) bool {
 	return strings.EqualFold(e.Resource, d.id) && e.Caller == d.caller &&
-		d.copies == strings.Contains(e.Note, "used as a source") && !e.Time.Before(d.began.Add(-time.Second))
+		d.copies == strings.Contains(e.Note, "used as a source") && !e.Time.Before(d.earliest)
 }
 
 // awaitEvents returns when every download has its event.
