@@ -198,8 +198,9 @@ test-full: ## all tests, with the race detector, real S3 servers and network nam
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@GO=$(GO) scripts/test-full.sh 2>&1 | $(BIN)/testreport
 
+# Both binaries get the same version, because commands print it.
 test-compare: build ## commands, requests, a Go program and a rolling upgrade beside the last release (needs the Git history)
-	@source=$$(scripts/release-source.sh) && $(GO) -C "$$source" build -o $(LOGGIA_BIN)-release ./cmd/loggia && \
+	@source=$$(scripts/release-source.sh) && $(GO) -C "$$source" build -ldflags '-X main.version=$(VERSION)' -o $(LOGGIA_BIN)-release ./cmd/loggia && \
 		$(GO) test -tags compare -count=1 -v -parallel 5 -timeout 25m ./testing/compat/lastrelease \
 		-loggia $(LOGGIA_BIN) -released $(LOGGIA_BIN)-release -source "$$source" $(ARGS)
 
