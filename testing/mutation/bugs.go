@@ -96,7 +96,7 @@ var bugs = []bug{
 	{name: "GC leaves a reused pack out of the index", rule: "D2", file: "transfer/collect/rewrite.go", pkg: "transfer/collect", tests: "LaterReuse",
 		right: "slices.ContainsFunc(s.dead, revived) {", wrong: "slices.ContainsFunc(s.dead[:0], revived) {"},
 	{name: "custody: a repair drops a pack whose chunks it has not replaced", rule: "D9", file: "node/data/repair/round.go", pkg: "node/controller/scrub", tests: ".",
-		right: "needed := len(ids) > 0 || n.unwalked", wrong: "needed := len(ids) < 0\n\t\tdrop[p] = true"},
+		right: "needed, err := n.mayNeed(dir)", wrong: "needed, err := false, error(nil)\n\t\tdrop[p] = true"},
 	{name: "custody: a repair does not read its new packs back", rule: "D9", file: "node/data/repair/round.go", pkg: "node/controller/scrub", tests: ".",
 		right: "return n.w.ReadBack(ctx)", wrong: "return nil"},
 	{name: "custody: a read-back takes the index as proof", rule: "D13", file: "node/controller/scrub/diskreader.go", pkg: "node/controller/scrub", tests: "ReadBack",

@@ -67,3 +67,23 @@ func TestBadPacks(t *testing.T) {
 		}
 	}
 }
+
+// The cluster state names bad packs by id, which a pack shares with the one that was written to replace it.
+func TestRewrittenPackIsPreferred(t *testing.T) {
+	r := newRig(t)
+	frame := r.frames(t, 1, 4, 1000)[0]
+	var segments []SegmentRef
+	for _, epoch := range []uint64{1, 2, 4, 3} {
+		w := r.writer(t, epoch, nil)
+		frame.add(t, w, pack.Data)
+		refs, err := w.Segment(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		segments = append(segments, refs...)
+	}
+	v := open(t, r.repo, segments).Avoiding(func(index.Pack) bool { return true })
+	if loc, ok, err := v.Lookup(frame.refs[0].ID); !ok || err != nil || loc.Epoch != 4 {
+		t.Errorf("found %t in epoch %d: %v", ok, loc.Epoch, err)
+	}
+}

@@ -85,8 +85,22 @@ func (v *View) Without(bad func(index.Pack) bool) *View {
 // Avoiding is like Without, but falls back to bad packs for chunks that no other pack has.
 func (v *View) Avoiding(bad func(index.Pack) bool) *View {
 	out := v.Without(bad)
-	out.fallback = v.find
+	out.fallback = v.findRewritten
 	return out
+}
+
+// findRewritten is like v.find, but chooses the newest of the packs that have the same id. The cluster state names a bad pack
+// only by that id, so a writer that replaces it with the same content produces a pack that counts as bad too.
+func (v *View) findRewritten(id chunk.ID) (index.Location, int, bool, error) {
+	loc, segment, ok, err := v.find(id)
+	for ok && err == nil {
+		newer, in, found, err := v.list.Find(id, func(p index.Pack) bool { return p.ID != loc.Pack || p.Epoch <= loc.Epoch })
+		if !found || err != nil {
+			return loc, segment, err == nil, err
+		}
+		loc, segment = newer, in
+	}
+	return loc, segment, ok, err
 }
 
 // Places calls fn for each pack that holds a chunk, possibly more than once. A chunk can be in several packs, because

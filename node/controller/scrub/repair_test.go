@@ -121,6 +121,32 @@ func TestLostTableIsReplacedByPublishingAgain(t *testing.T) {
 	}
 }
 
+// An unreadable tree may need any chunk of a bad pack, but not one that an intact pack has too.
+func TestReplacedPackLeavesBesideALostTree(t *testing.T) {
+	for _, spoil := range []func(*harness, string){(*harness).drop, func(r *harness, key string) { r.Flip(key) }} {
+		r, d := alone(t)
+		key, trees := r.keys("p/")[0], r.keys("m/")
+		r.publish(2, servetest.Solid(servetest.Random(t), 1<<20), false)
+		for _, tree := range r.keys("m/") {
+			if !slices.Contains(trees, tree) {
+				r.drop(tree)
+			}
+		}
+		spoil(r, key)
+		r.dropCache()
+		c := r.thorough()
+		r.mustStep(c)
+		if !r.listed(key) {
+			t.Fatal("the pack has left the index without a replacement")
+		}
+		r.publish(3, d, false)
+		r.mustStep(c)
+		if r.listed(key) || r.Replica(1).Damaged() || !r.Replica(2).Damaged() {
+			t.Errorf("listed: %t; damaged: %t and %t", r.listed(key), r.Replica(1).Damaged(), r.Replica(2).Damaged())
+		}
+	}
+}
+
 // A pack stays in the index until its replacement has been read.
 func TestPackStaysIfItsReplacementIsUnreadable(t *testing.T) {
 	r := sound(t)

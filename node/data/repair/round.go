@@ -240,8 +240,7 @@ func (n *round) replacedPacks(ctx context.Context) (drop map[index.Pack]bool, da
 			return nil
 		}
 
-		ids, err := n.lackingIn(dir)
-		needed := len(ids) > 0 || n.unwalked
+		needed, err := n.mayNeed(dir)
 		switch {
 		case err != nil:
 			return err
@@ -262,6 +261,22 @@ func (n *round) replacedPacks(ctx context.Context) (drop map[index.Pack]bool, da
 		return nil
 	})
 	return drop, damaged, err
+}
+
+// mayNeed reports whether a disk may depend on a bad pack. Behind an unreadable tree, it may need any chunk.
+func (n *round) mayNeed(dir *pack.Directory) (bool, error) {
+	ids, err := n.lackingIn(dir)
+	if err != nil || len(ids) > 0 || !n.unwalked {
+		return len(ids) > 0, err
+	}
+	for _, f := range dir.Frames {
+		for _, ref := range f.Chunks {
+			if elsewhere, err := n.w.Has(ref.ID); !elsewhere || err != nil {
+				return true, err
+			}
+		}
+	}
+	return false, nil
 }
 
 // mustLeaveIndex reports whether a missing pack leaves the index although a disk needs it. A later repair finds it again
