@@ -150,7 +150,7 @@ func TestIdleNodeMakesTheDocumentedRequests(t *testing.T) {
 		hours := scale.Of(1, 4)
 		c := newBucketNode(t, map[string]string{"checks-period": "0"}) // the manual lists scrubs separately
 		c.publish("1.0.0", c.randomBytes(64<<10))
-		<-time.After(5 * time.Minute)
+		<-time.After(65 * time.Minute) // the first listing after a change also reads the catalog's head
 		c.bucket.TakeRequests()
 		<-time.After(time.Duration(hours) * time.Hour)
 		got := map[fakes3.Operation]int{}
