@@ -3,13 +3,18 @@ package intake
 import (
 	"testing"
 
+	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/publish"
 )
 
 func TestUsedShareDoesNotDependOnEarlierVersions(t *testing.T) {
 	g, r := newRegion(t), seeded.Rand(t)
-	d := scaledDisk(r, 2<<20, 8<<20)
+	// A frame's bytes are divided by the lengths of its chunks, which is exact only if they all compress equally well.
+	d := make(disk, scale.Of(2<<20, 8<<20))
+	for i := range d {
+		d[i] = byte(r.IntN(16))
+	}
 	aged, _ := g.publish(d)
 	for range 3 {
 		d = changed(r, d, len(d)>>17)
