@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"loggia/internal/digest"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/pack"
 	"loggia/transfer/serve/servetest"
@@ -30,8 +31,9 @@ func TestMixedHistories(t *testing.T) {
 			}
 		}
 
-		g.losePacksOf(g.changeAndCondemn())
+		lost := g.losePacksOf(g.changeAndCondemn())
 		g.must(g.sweep())
+		g.Damaged = lost // as a read or a scrub would report: the index still prefers some of them to an older copy
 		g.check()
 	}
 }
@@ -84,13 +86,15 @@ func (g *mixedHistory) changeAndCondemn() uint64 {
 	return w.Epoch()
 }
 
-func (g *mixedHistory) losePacksOf(epoch uint64) {
+func (g *mixedHistory) losePacksOf(epoch uint64) (lost []digest.Digest) {
 	keys, _ := g.keys()
 	for _, key := range keys {
 		o, err := g.Repo.Keys.Parse(key)
 		g.must(err)
 		if kind := pack.Kind(o.Kind); o.Epoch == epoch && (kind == pack.Data || kind == pack.Nodes) {
 			g.must(g.Store.Delete(g.t.Context(), key))
+			lost = append(lost, o.ID)
 		}
 	}
+	return lost
 }
