@@ -67,7 +67,7 @@ func TestFeedFilesWithCurlAndWget(t *testing.T) {
 			curl -fsS -r 0-99999 -o resumed "$FILES/$SECRET/debian/debian-2.0.0.qcow2"
 			curl -fsSL -C - -o resumed "$FILES/$SECRET/debian/debian-latest.qcow2"
 			cmp resumed debian-2.0.0.qcow2
-			curl -sS -T resumed -o /dev/null -w '%{http_code}' -u "feed:$SECRET" "$FILES/debian/" | grep 405`)
+			curl -sS -X PUT -o /dev/null -w '%{http_code}' -u "feed:$SECRET" "$FILES/debian/" | grep 405`)
 		sameGuest(t, filepath.Join(got, "debian-1.0.0.qcow2"), one)
 		sameGuest(t, filepath.Join(got, "debian-2.0.0.qcow2"), two)
 		sameGuest(t, filepath.Join(got, "debian.lun0-2.0.0.qcow2"), data)

@@ -121,10 +121,11 @@ func TestMonitoringWithPrometheus(t *testing.T) {
 
 	// The promtool tests invent their series, and an "or" can hide a missing one, so check every selector.
 	board := repositoryFile(t, "monitoring/dashboard.json")
+	onlyWithFaults := []string{"loggia_problems", "loggia_version_fault", "loggia_link_unneeded"}
 	selectors := regexp.MustCompile(`loggia_\w+(\{[^}$]*\})?`)
 	for _, selector := range selectors.FindAllString(repositoryFile(t, "monitoring/alerts.yml")+board, -1) {
 		name, _, _ := strings.Cut(selector, "{")
-		if !strings.HasPrefix(name, "loggia_backup_") && name != "loggia_problems" && name != "loggia_version_fault" {
+		if !strings.HasPrefix(name, "loggia_backup_") && !slices.Contains(onlyWithFaults, name) {
 			expect(selector)
 		} else if !strings.Contains(repositoryFile(t, "docs/reference/metrics.md"), "`"+name) {
 			t.Errorf("%s is not a metric", selector) // a healthy cluster without scheduled backups has no such series

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	v1 "loggia/api/v1"
@@ -49,7 +50,14 @@ func check(t *testing.T, u user, code int, args ...string) (counts map[string]in
 		Findings []v1.CheckEvent `json:"findings"`
 		Counts   map[string]int  `json:"counts"`
 	}
-	r := u.run(t, append([]string{"verify", "--output", "json"}, args...)...)
+	var r result
+	eventually(t, "a scrub that no sweep overtakes", func() error { // the tests' grace periods are shorter than a scrub
+		r = u.run(t, append([]string{"verify", "--output", "json"}, args...)...)
+		if strings.Contains(r.err, "garbage collection changed the repository") {
+			return errors.New(r.err)
+		}
+		return nil
+	})
 	if r.code != code {
 		t.Fatalf("verify %v: exit %d, want %d\n%s%s", args, r.code, code, r.out, r.err)
 	}

@@ -61,10 +61,10 @@ func TestOpenAPI(t *testing.T) {
 	script.checkEvents()
 	script.checkAgent()
 	script.checkPromotion(cli, filepath.Join(c.dir, "disk.raw"))
-	for range 2 { // the vendor's file is empty, and the second import discards the first
+	for range 2 { // the vendor's file is empty, and the second import replaces the first
 		cli.fails(t, 2, []string{"could not be imported"}, "import", vendor.URL+"/empty", "p/i/3.0.0")
 	}
-	cli.ok(t, "version", "delete", "p/i/3.0.0")
+	script.run("204 DELETE /galleries/p/images/i/versions/3.0.0/failed-import")
 	for line := range strings.Lines(repositoryFile(t, "testing/e2e/testdata/openapi.txt")) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			script.run(line)

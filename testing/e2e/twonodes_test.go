@@ -196,13 +196,14 @@ func TestTwoNodes(t *testing.T) {
 }
 
 // okOnceAvailable is ok for a node that has just resumed. Such a node first works through the connections that arrived
-// during its pause, so on a busy machine a client may time out. Any other failure, such as an outdated answer, ends the test.
+// during its pause, so on a busy machine a client may time out. It also refuses downloads if it sees newer changes in its
+// store while the leader's backoff delays its entries. Any other failure, such as an outdated answer, ends the test.
 func (u user) okOnceAvailable(t *testing.T, args ...string) {
 	t.Helper()
 	const unavailable = 8
 	eventually(t, "the resumed node to respond", func() error {
 		r := u.run(t, args...)
-		if r.code == unavailable && strings.Contains(r.err, "TLS handshake") {
+		if r.code == unavailable && (strings.Contains(r.err, "TLS handshake") || strings.Contains(r.err, "once it has caught up")) {
 			return errors.New(r.err)
 		}
 		if r.code != 0 {
