@@ -336,6 +336,7 @@ func TestHeadOfARemovedNodeStopsNothing(t *testing.T) {
 // No Raft entry shows that the original was running while its copy wrote.
 func TestIdleClusterCountsAsRunning(t *testing.T) {
 	withRelease(t, soleVoter, func(c *cluster, e *entry) {
+		<-time.After(2 * time.Minute) // for the last entries that follow a publish
 		twin := c.cloneMachine(c.nodes[0])
 		c.nodes[0].life.Add(faults.Rule{Contains: "catalog/", Err: errDead})
 		c.runImage(twin, e)
