@@ -73,6 +73,12 @@ func newDeltas(o *DeltaOptions, m *meter) deltas {
 // indexing reports whether the request's source may still be indexing the base.
 func (f *request) indexing(now time.Time) bool { return f.deltas && now.Sub(f.began) < deltaGrace }
 
+// silentBeside reports whether a request has received nothing from another node of the region of s. That node may have
+// lost the store that they share.
+func (f *request) silentBeside(s *sourceState) bool {
+	return f.from != s && f.from.Name() == s.Name() && f.bytes.Load() == 0
+}
+
 // fetchFunc is the signature of Source.Fetch.
 type fetchFunc func(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) ([]chunk.ID, error)
 

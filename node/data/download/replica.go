@@ -60,7 +60,7 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica
 			continue
 		}
 		// The caller should not wait for a failing store, unless it has no other choice.
-		if down := r.o.Repos.Down(c.row.Store); down != nil && (r.readableElsewhere(disk) || r.o.Stores.ReadByNeighbor(c.row.Store)) {
+		if down := r.o.Repos.Down(c.row.Store); down != nil && r.readableElsewhere(disk) {
 			err = down
 			continue
 		}

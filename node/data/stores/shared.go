@@ -45,12 +45,6 @@ func (s *store) overruled(row *gallery.Store, last healthReport) bool {
 	return s.writes.failed() != nil && last.State == gallery.StoreFull && row.State == gallery.StoreOK
 }
 
-// ReadByNeighbor reports whether another node of the region has read a store since this one found that it cannot.
-func (m *Manager) ReadByNeighbor(id gallery.StoreID) bool {
-	own, overruled := m.overruled.Load(id)
-	return overruled && isDown(own.(ownFailure).state)
-}
-
 // disputes reports whether this node, which is not overruled, must correct the recorded state of a store.
 func (s *store) disputes(ctx context.Context, row *gallery.Store) bool {
 	switch own, _, space := s.health(); {
