@@ -46,6 +46,9 @@ const (
 	// deltaGrace is how long a request for deltas may run before it can count as overdue. The source may have to index
 	// the base first.
 	deltaGrace = 30 * time.Second
+	// deltaSilence ends that period for a source that has sent nothing, if it has a neighbor. One that is only indexing
+	// sends a frame after 10 seconds.
+	deltaSilence = 11 * time.Second
 )
 
 // rebuiltFrames holds the buffers in which the chunks of a decoded delta are encoded as a frame.
@@ -75,8 +78,8 @@ func (f *request) indexing(now time.Time) bool { return f.deltas && now.Sub(f.be
 
 // silentBeside reports whether a request has received nothing from another node of the region of s. That node may have
 // lost the store that they share.
-func (f *request) silentBeside(s *sourceState) bool {
-	return f.from != s && f.from.Name() == s.Name() && f.bytes.Load() == 0
+func (f *request) silentBeside(s *sourceState, age time.Duration) bool {
+	return age > deltaSilence && f.from != s && f.from.Name() == s.Name() && f.bytes.Load() == 0
 }
 
 // fetchFunc is the signature of Source.Fetch.

@@ -302,7 +302,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 		}
 
 		f := d.requestFor(p)
-		if f == nil || f.indexing(now) && !f.silentBeside(s) || len(d.r.wants.remaining(p)) == 0 {
+		if f == nil || f.indexing(now) && !f.silentBeside(s, d.age(f)) || len(d.r.wants.remaining(p)) == 0 {
 			continue
 		}
 		took := d.age(f)
