@@ -85,6 +85,9 @@ func alive(c net.Conn) bool {
 	if !ok {
 		return true
 	}
+	if simulated, ok := t.NetConn().(interface{ Idle() bool }); ok {
+		return simulated.Idle()
+	}
 	tcp, ok := t.NetConn().(*net.TCPConn)
 	if !ok {
 		return true

@@ -192,6 +192,15 @@ func connect(n *Network, l link, from, to address) (*conn, *conn) {
 }
 
 // Read and the following methods implement net.Conn.
+// Idle reports whether the stream is open and has nothing to read, as a peek at a socket would.
+func (c *conn) Idle() bool {
+	p := c.in
+	p.net.mu.Lock()
+	defer p.net.mu.Unlock()
+	arrived := len(p.segs) > 0 && past(p.segs[0].at) && !p.droppedLocked(p.segs[0])
+	return !p.gone && !p.reset && !arrived
+}
+
 func (c *conn) Read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
