@@ -17,7 +17,7 @@ var indexBugs = []bug{
 		right: "r.rebuildEntries(ctx, w, view, which)", wrong: "r.rebuildEntries(ctx, w, view, nil)"},
 	{name: "an unreadable deletion list is empty", file: "transfer/scrub/deletionlist.go",
 		pkg: "node/controller/scrub", tests: "^TestReindexWithAnUnreadableList$",
-		right: "m.Unreadable != nil || m.has(key)", wrong: "m.has(key)"},
+		right: "m.Unreadable != nil && !m.predates(key) || m.has(key)", wrong: "m.has(key)"},
 	{name: "a sorted run of another format is read", file: "transfer/internal/run/run.go",
 		pkg: "transfer/internal/run", tests: "Refuses",
 		right: "!= magic || le", wrong: "!= magic && le"},

@@ -16,6 +16,7 @@ type List struct {
 	Claim uint64
 	ID    digest.Digest
 	Keys  string // the list itself, separated by spaces, if it is not in the store
+	Epoch uint64 // the log index of its commit, or 0 if that is unknown
 }
 
 // Marked tells which objects a pending garbage collection is going to delete. The zero value has none.
@@ -23,13 +24,14 @@ type Marked struct {
 	// Unreadable is set if the list is missing or corrupt. It may return before the sweep, so it does not count as empty.
 	Unreadable error
 
-	prefix string
-	list   collect.List
+	keys  repository.Keys
+	list  collect.List
+	epoch uint64
 }
 
 // Read reads the list, which may be nil. It fails only if the store does.
 func (l *List) Read(ctx context.Context, r *repository.Repository) (m Marked, err error) {
-	m.prefix = r.Keys.Prefix()
+	m.keys = r.Keys
 	switch {
 	case l == nil:
 	case l.Keys != "":
@@ -38,17 +40,27 @@ func (l *List) Read(ctx context.Context, r *repository.Repository) (m Marked, er
 		m.list, err = collect.ReadList(ctx, r, l.Claim, l.ID)
 	}
 	if errors.Is(err, collect.ErrList) {
-		return Marked{Unreadable: err}, nil
+		return Marked{Unreadable: err, keys: r.Keys, epoch: l.Epoch}, nil
 	}
 	return m, err
 }
 
-// MayHave reports whether an object outside the index must count as marked. With an unreadable list, all of them do.
-func (m Marked) MayHave(key string) bool { return m.Unreadable != nil || m.has(key) }
+// MayHave reports whether an object outside the index must count as marked. With an unreadable list, all of them do,
+// except those of later leases. A restored cluster meets many of those if the sweep has ended after its backup.
+func (m Marked) MayHave(key string) bool {
+	return m.Unreadable != nil && !m.predates(key) || m.has(key)
+}
+
+func (m Marked) predates(key string) bool {
+	object, err := m.keys.Parse(key)
+	return err == nil && m.epoch > 0 && object.Epoch > m.epoch
+}
 
 // has reports whether an object is known to be marked. That suffices for one in the index, because a sweep refuses a
 // stored list that names it.
-func (m Marked) has(key string) bool { return m.list.Contains(strings.TrimPrefix(key, m.prefix)) }
+func (m Marked) has(key string) bool {
+	return m.list.Contains(strings.TrimPrefix(key, m.keys.Prefix()))
+}
 
 // loadDeletionList reads the list of a pending garbage collection, if there is one, and reports it if it is unreadable.
 func (c *scrubber) loadDeletionList(ctx context.Context) (err error) {

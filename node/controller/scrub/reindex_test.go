@@ -190,3 +190,18 @@ func TestReindexWithAnUnreadableList(t *testing.T) {
 		}
 	}
 }
+
+// A restored state may have a list that was swept long ago. The takeover needs the packs of the versions that followed.
+func TestReindexFindsPacksThatAreNewerThanALostList(t *testing.T) {
+	r := newHarness(t)
+	r.drop(r.condemn())
+	r.publish(1, servetest.Solid(servetest.Random(t), 128<<10), false)
+	key := r.keys("p/")[0]
+	r.Remove(1)
+	r.forget(r.Row().Segments[0])
+	r.Do(&command.RepositoryDoubt{Repository: r.Key})
+	found, _, err := r.check(r.checker(1), v1.CheckRequest{Quick: true})
+	if err != nil || r.Row().Condemned == nil || !r.listed(key) {
+		t.Errorf("indexed: %v; list %v; found %v, %v", r.listed(key), r.Row().Condemned, found, err)
+	}
+}

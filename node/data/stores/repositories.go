@@ -225,7 +225,7 @@ func DeletionList(row *gallery.Repository) *scrub.List {
 	if row.Condemned == nil {
 		return nil
 	}
-	return &scrub.List{Claim: row.Condemned.Claim, ID: row.Condemned.List, Keys: row.Condemned.Keys}
+	return &scrub.List{Claim: row.Condemned.Claim, ID: row.Condemned.List, Keys: row.Condemned.Keys, Epoch: row.Condemned.Epoch}
 }
 
 // Close closes all views. Every lease must have been released.
