@@ -51,16 +51,24 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *galle
 	return &replica{reader: r, disk: disk, row: row, view: view}, nil
 }
 
-// openComplete opens a complete replica with a readable index, for another node.
-func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica, error) {
+// need says whether a response can do without a replica.
+type need int
+
+const (
+	required need = iota
+	optional      // only deltas need it, and frames can replace those
+)
+
+// openComplete opens a complete replica with a readable index. It tries a store that is down only if the replica is
+// required, and no other region has the disk.
+func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk, need need) (*replica, error) {
 	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates() // if there are none, fail at once
 	var err error
 	for _, c := range candidates {
 		if !c.row.Whole() {
 			continue
 		}
-		// The caller should not wait for a failing store, unless it has no other choice.
-		if down := r.o.Repos.Down(c.row.Store); down != nil && r.readableElsewhere(disk) {
+		if down := r.o.Repos.Down(c.row.Store); down != nil && (need == optional || r.readableElsewhere(disk)) {
 			err = down
 			continue
 		}
