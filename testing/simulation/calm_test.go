@@ -296,6 +296,21 @@ func TestCalmInterruptedBuildKeepsItsPlace(t *testing.T) {
 // In this seed, the frames of a backfill wait for a slow store, and hold all scratch memory of a small node.
 func TestCalmUploadBesideABackfill(t *testing.T) { runCalmSeed(t, 2411821466) }
 
+// A build that has run alone holds all scratch memory of a small node while its frames wait for a slow store.
+func TestCalmFixBesideABuildThatHoldsAllMemory(t *testing.T) {
+	const seedOfSmallNodes = 243536851
+	withCalm(t, seedOfSmallNodes, [][]string{{"a1", "b1"}}, func(c *calm) {
+		d := c.beginDayOn("a", "b", func(d *day) {
+			d.stage(d.newImage(), d.newData(2*buildSize))
+			d.slowStore()
+		})
+		d.startWork()
+		c.pause(5, 5)
+		d.releaseFix()
+		d.finish()
+	})
+}
+
 // A recovery is no ordinary event, but the start of the second survivor is. The leader needs a moment to reach that node,
 // which meanwhile reads the catalog that the leader has written to their store.
 func TestCalmLateSurvivor(t *testing.T) {

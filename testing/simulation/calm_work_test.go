@@ -91,6 +91,10 @@ func backfill(d *day) {
 	for range backfills {
 		d.stage(d.newImage(), d.newData(buildSize))
 	}
+	d.slowStore()
+}
+
+func (d *day) slowStore() {
 	store, b := d.regions[d.to].store, d.buckets[d.to]
 	store.Add(faults.Rule{Delay: time.Duration(d.rand.IntN(200)) * time.Millisecond})
 	b.rate.Store(int64(256+d.rand.IntN(256)) << 10)

@@ -81,6 +81,11 @@ func (p *Pool) Contended() bool { return p.shares.Queued() > 0 }
 // Get returns a buffer of n bytes, which is not cleared. It blocks until the budget allows it, or returns ctx's error.
 // It returns ErrTooLarge without blocking. While stalled clients hold the budget, it lends spare memory instead.
 func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
+	reserve, _ := ctx.Value(reserveKey{p}).(*Pool)
+	return p.getOrFrom(ctx, n, reserve, n)
+}
+
+func (p *Pool) get(ctx context.Context, n int) (*Buffer, error) {
 	if n < 0 {
 		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, n)
 	}

@@ -37,3 +37,22 @@ func TestReserveServesOnlyAfterALongWait(t *testing.T) {
 		}
 	})
 }
+
+func TestReserveOfAContextServesOnlyItsPool(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p, other, reserve := New(minClass), New(minClass), New(minClass)
+		defer p.Try(minClass).Release()
+		defer other.Try(minClass).Release()
+		ctx, cancel := context.WithTimeout(p.WithReserve(t.Context(), reserve), time.Minute)
+		defer cancel()
+
+		b, err := p.Get(ctx, minClass)
+		if err != nil || reserve.Lent() != minClass {
+			t.Fatalf("got %v, and %d bytes of the reserve", err, reserve.Lent())
+		}
+		b.Release()
+		if _, err := other.Get(ctx, minClass); err == nil {
+			t.Error("another pool has used the reserve")
+		}
+	})
+}

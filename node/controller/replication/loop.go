@@ -83,6 +83,7 @@ type Loop struct {
 	jobCount atomic.Int64     // len(jobs), for transfers, which must not wait for a step
 
 	measurementPool *buffer.Pool
+	releaseReserve  *buffer.Pool
 
 	mu           sync.Mutex
 	jobs         map[gallery.ReplicaKey]*job
@@ -96,6 +97,7 @@ func New(o Options) *Loop {
 		wake:            schedule.NewTrigger(),
 		measured:        schedule.NewTrigger(),
 		measurementPool: buffer.New(maxMeasurements * measurementBytes),
+		releaseReserve:  buffer.New(releaseReserveBytes),
 		jobs:            map[gallery.ReplicaKey]*job{},
 		measurements:    map[gallery.ReplicaKey]*measurement{},
 	}

@@ -28,6 +28,8 @@ const (
 	packBytes = 8 << 20
 	// spareBytesPerJob is what a job needs at full speed, for its packs and its requests.
 	spareBytesPerJob = 64 << 20
+	// releaseReserveBytes holds the decompression buffer of one job, and one request.
+	releaseReserveBytes = 2 << 20
 	// mostJobs bounds what jobs use outside the pools, such as connections and manifest nodes.
 	mostJobs = 16
 )
@@ -61,7 +63,7 @@ func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) ti
 	// The pools are sized for the jobs of one link, and a job whose store hangs cannot return its packs.
 	stalls := slices.ContainsFunc(s.demands, func(r *demand) bool { return r.idle >= stallTime || r.storeBound })
 	for _, r := range d.start {
-		l.start(ctx, v, r, stalls || len(l.jobs) >= linkSlots, work)
+		l.start(l.withReserve(ctx, r, s.demands), v, r, stalls || len(l.jobs) >= linkSlots, work)
 	}
 	l.measure(ctx, d.measure, work)
 	for _, r := range s.demands {
@@ -121,6 +123,16 @@ func (l *Loop) stopIfOutdated(v *state.View, j *job) {
 	case row.Claim != nil && j.moved(row.Claim.Epoch, v.Repository(row.Repository()).Epoch):
 		j.stop(errMoved)
 	}
+}
+
+// withReserve gives a small release memory for its requests, because those of the jobs that it passes keep theirs for as
+// long as they wait for a slow store.
+func (l *Loop) withReserve(ctx context.Context, r *demand, all []*demand) context.Context {
+	passes := func(other *demand) bool { return l.jobs[other.key] != nil && r.outruns(other) }
+	if slices.ContainsFunc(all, passes) {
+		return l.o.Scratch.WithReserve(ctx, l.releaseReserve)
+	}
+	return ctx
 }
 
 // start starts a job, which prefers spare memory if it is extra. l.mu is held.
