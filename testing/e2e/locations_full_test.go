@@ -138,7 +138,7 @@ func (m *markedCluster) breakAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.begin("a")
-	m.awaitText(t, "unavailable", "store", "list")
+	m.awaitText(t, storeUnavailable, "store", "list", "-o", "json")
 	if err := os.Remove(filepath.Join(dir, "marked-key")); err != nil {
 		t.Fatal(err)
 	}

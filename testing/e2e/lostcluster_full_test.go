@@ -35,6 +35,9 @@ func TestRefusalsAfterTheLossOfAClusterNameTheWayOut(t *testing.T) {
 	successor.says(t, join(successor), 0)
 }
 
+// storeUnavailable is the recorded state. The note of a failed listing can have the same word earlier.
+const storeUnavailable = `"state": "unavailable"`
+
 // A version whose only store is down exists, but nobody can read it.
 func TestRepeatedPublishFailsWhileTheStoreIsDown(t *testing.T) {
 	t.Parallel()
@@ -45,6 +48,6 @@ func TestRepeatedPublishFailsWhileTheStoreIsDown(t *testing.T) {
 	if err := os.Rename(s.store("a"), s.store("a")+".away"); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitText(t, "unavailable", "store", "list")
+	s.awaitText(t, storeUnavailable, "store", "list", "-o", "json")
 	s.says(t, publish, 6, "cannot be read now")
 }

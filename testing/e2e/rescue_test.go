@@ -240,7 +240,7 @@ func TestRescue(t *testing.T) {
 	}
 	for _, file := range objects("catalog/*/*/*/*") {
 		text := loadText(t, file)
-		if strings.Contains(text, "hidden") || strings.Contains(text, "By\"") || strings.Contains(file, "golden") {
+		if strings.Contains(text, "hidden") || strings.Contains(text, `By":`) || strings.Contains(file, "golden") {
 			t.Errorf("%s reveals a name: %s", file, text)
 		}
 	}
