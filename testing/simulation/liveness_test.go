@@ -7,18 +7,14 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	v1 "loggia/api/v1"
-	"loggia/gallery"
-	"loggia/internal/digest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
-	"loggia/transfer/pull"
 )
 
 // liveness is a cluster with a core: nodes that include a quorum of the voters, and whose stores and links to each other
@@ -139,33 +135,34 @@ func TestLivenessWithoutOutboundConnections(t *testing.T) {
 	})
 }
 
-// A node whose store is frozen gets a version from another region. It must not wait for the base of a delta, which only
-// that store has.
+// A node's store is frozen, and no other region has the base of a delta. The node must get the frames of a version from
+// another region without waiting for that base. It must still send cached deltas of a version that has no other source.
 func TestLivenessSeededPullBesideAFrozenStore(t *testing.T) {
-	withLiveness(t, 1, [][]string{{"a1", "b1", "b2"}}, func(l *liveness) {
-		frozen, neighbor := l.nodes[1], l.nodes[2]
-		l.core = []*machine{l.nodes[0], neighbor}
-		l.owner = l.createTenant("ann")
-		l.createGalleries(l.owner)
-		o := newOutage()
-		o.frozenStores[frozen] = true
-		l.impose(o)
-		<-time.After(reactionTime)
-		older, newer := l.publishBuild(neighbor), l.publishBuild(neighbor, "a")
-		l.awaitReplicas(newer, releaseLimit, "a", "b")
-
-		l.expect(coreRollsOut, attemptTimeout, "pull with a seed", func(ctx context.Context, c *session) error {
-			v, err := c.Version(ctx, liveGallery, "os", newer.name, "")
-			if err != nil {
-				return err
+	for _, cached := range []bool{false, true} {
+		withLiveness(t, 1, [][]string{{"a1", "b1", "b2"}}, func(l *liveness) {
+			frozen, neighbor := l.nodes[1], l.nodes[2]
+			l.core = []*machine{l.nodes[0], neighbor}
+			l.owner = l.createTenant("ann")
+			l.createGalleries(l.owner)
+			older := l.publishBuild(neighbor)
+			newer := build{l.name("1.0."), slices.Clone(older.data)}
+			newer.data[0]++
+			if cached {
+				l.publish(newer, neighbor)
+				l.pullWithSeed(frozen, newer, older)
 			}
-			root, err := digest.Parse(v.Disks[0].Root)
-			l.require(err)
-			_, err = pull.Run(ctx, c.Disk(liveGallery, "os", newer.name, gallery.LUNOS), pull.Options{
-				Root: root, Out: filepath.Join(l.dir, "pulled"), NoSync: true, TempDir: l.dir, Seed: older.data, Deltas: pull.DeltasAlways})
-			return err
-		}, frozen)
-	})
+
+			o := newOutage()
+			o.frozenStores[frozen] = true
+			l.impose(o)
+			<-time.After(reactionTime)
+			if !cached {
+				l.publish(newer, neighbor, "a")
+				l.awaitReplicas(newer, releaseLimit, "a", "b")
+			}
+			l.pullWithSeed(frozen, newer, older)
+		})
+	}
 }
 
 // star leaves only the links of the hub.

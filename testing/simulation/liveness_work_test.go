@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -15,7 +16,9 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/transfer/publish"
+	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -121,6 +124,12 @@ func targetsOf(regions []string) (targets []v1.TargetRegion) {
 func (l *liveness) publishBuild(m *machine, more ...string) build {
 	l.t.Helper()
 	b := build{l.name("1.0."), servetest.Solid(l.rand, liveDiskSize)}
+	l.publish(b, m, more...)
+	return b
+}
+
+func (l *liveness) publish(b build, m *machine, more ...string) {
+	l.t.Helper()
 	v := v1.Version{Gallery: liveGallery, Image: "os", Name: b.name, Location: m.region, TargetRegions: targetsOf(append(more, m.region))}
 	if l.encrypted {
 		v.EncryptionSet = l.owner.encryptionSet()
@@ -139,7 +148,23 @@ func (l *liveness) publishBuild(m *machine, more ...string) build {
 		_, err := c.PutVersion(ctx, v, client.Precondition{})
 		return err
 	}, m)
-	return b
+}
+
+// pullWithSeed requires that a node serves a pull with deltas at the first attempt.
+func (l *liveness) pullWithSeed(m *machine, b, seed build) {
+	l.t.Helper()
+	l.expect(coreRollsOut, attemptTimeout, "pull with a seed", func(ctx context.Context, c *session) error {
+		v, err := c.Version(ctx, liveGallery, "os", b.name, "")
+		if err != nil {
+			return err
+		}
+		root, err := digest.Parse(v.Disks[0].Root)
+		l.require(err)
+		o := pull.Options{Root: root, Out: filepath.Join(l.t.TempDir(), "disk"), NoSync: true, TempDir: l.dir}
+		o.Seed, o.Deltas = seed.data, pull.DeltasAlways
+		_, err = pull.Run(ctx, c.Disk(liveGallery, "os", b.name, gallery.LUNOS), o)
+		return err
+	}, m)
 }
 
 func (l *liveness) targetAllRegions(b build) {

@@ -42,7 +42,7 @@ func (r *Reader) sendPeerDeltas(ctx context.Context, to gallery.RegionName, disk
 		return sendFrames(want)
 	}
 	if local != nil {
-		if old, err := r.openComplete(ctx, request.Base, optional); err == nil {
+		if old, err := r.openComplete(ctx, request.Base, r.onlyInDownStores(disk)); err == nil {
 			defer old.release()
 			request.View, request.BaseView = local.view.View, old.view.View
 		}
@@ -65,7 +65,7 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 		return sendFrames(want)
 	}
 	defer base.release()
-	local, err := r.openComplete(ctx, s.disk, optional)
+	local, err := r.openComplete(ctx, s.disk, r.onlyInDownStores(s.disk))
 	if err != nil {
 		return sendFrames(want)
 	}
@@ -126,7 +126,7 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 		if !s.reader.mayRead(ctx, v, d.Gallery, d.Image, c.version.String()) {
 			continue
 		}
-		if base, err := s.reader.openComplete(ctx, c.disk, optional); err == nil {
+		if base, err := s.reader.openComplete(ctx, c.disk, s.reader.onlyInDownStores(s.disk)); err == nil {
 			return base
 		}
 	}

@@ -221,7 +221,7 @@ func (r *Reader) sendToPeer(
 	}
 	defer release()
 
-	local, err := r.openComplete(ctx, disk, required)
+	local, err := r.openComplete(ctx, disk, !r.readableElsewhere(disk))
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {
 			sendFrames := func(ids []chunk.ID) error { return r.sendSeed(ctx, seed, ids, w) }

@@ -51,24 +51,15 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *galle
 	return &replica{reader: r, disk: disk, row: row, view: view}, nil
 }
 
-// need says whether a response can do without a replica.
-type need int
-
-const (
-	required need = iota
-	optional      // only deltas need it, and frames can replace those
-)
-
-// openComplete opens a complete replica with a readable index. It tries a store that is down only if the replica is
-// required, and no other region has the disk.
-func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk, need need) (*replica, error) {
+// openComplete opens a complete replica with a readable index. It skips the stores that are down, unless tryDown is set.
+func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk, tryDown bool) (*replica, error) {
 	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates() // if there are none, fail at once
 	var err error
 	for _, c := range candidates {
 		if !c.row.Whole() {
 			continue
 		}
-		if down := r.o.Repos.Down(c.row.Store); down != nil && (need == optional || r.readableElsewhere(disk)) {
+		if down := r.o.Repos.Down(c.row.Store); down != nil && !tryDown {
 			err = down
 			continue
 		}
@@ -79,6 +70,14 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk, need need
 		err = cmp.Or(err, errNoIndex)
 	}
 	return nil, cmp.Or(damaged(err), r.noReplica(disk))
+}
+
+// onlyInDownStores reports whether a request for a disk has no other choice than to wait for a failing store. Only then
+// should it wait for the base of a delta, with which cached deltas can still be sent.
+func (r *Reader) onlyInDownStores(disk *gallery.Disk) bool {
+	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates()
+	isUp := func(c candidate) bool { return r.o.Repos.Down(c.row.Store) == nil }
+	return !slices.ContainsFunc(candidates, isUp) && !r.readableElsewhere(disk)
 }
 
 func (r *Reader) noReplica(disk *gallery.Disk) error {
