@@ -76,7 +76,7 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk, tryDown b
 // should it wait for the base of a delta, with which cached deltas can still be sent.
 func (r *Reader) onlyInDownStores(disk *gallery.Disk) bool {
 	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates()
-	isUp := func(c candidate) bool { return r.o.Repos.Down(c.row.Store) == nil }
+	isUp := func(c candidate) bool { return c.row.Whole() && r.o.Repos.Down(c.row.Store) == nil }
 	return !slices.ContainsFunc(candidates, isUp) && !r.readableElsewhere(disk)
 }
 
