@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -120,14 +121,24 @@ func (c *calm) upgrade() (end func()) {
 }
 
 // disconnectSite cuts the links between a region and all others. Its nodes keep running.
-func (c *calm) disconnectSite() (end func()) {
-	region := pick(c.sim, c.regionNames())
+func (c *calm) disconnectSite() (end func()) { return c.disconnectRegion(pick(c.sim, c.regionNames())) }
+
+func (c *calm) disconnectRegion(region string) (end func()) {
 	c.note("EVENT: site %s is offline", region)
 	site := c.nodesOf(region)
 	endAbsence := c.expectAbsence(site)
 	endOutage := c.alarms.expect(func(s sighting) bool {
 		ends := strings.Split(s.Subject, " - ")
 		return s.is(health.LinkDown) && slices.Contains(ends, region) && ends[0] != ends[1]
+	})
+	// The last commit may reach only one of 2 nodes. The other then finds a newer catalog in their store, and cannot catch up.
+	var behind string // guarded by alarms.mu
+	endHold := c.alarms.expect(func(s sighting) bool {
+		if len(site) < 2 || !s.is(health.OutdatedState) || !slices.Contains(site, c.machineAt(s.Subject)) {
+			return false
+		}
+		behind = cmp.Or(behind, s.Subject)
+		return s.Subject == behind
 	})
 	for _, m := range site {
 		c.away[m] = true
@@ -144,6 +155,7 @@ func (c *calm) disconnectSite() (end func()) {
 		clear(c.away)
 		endAbsence()
 		endOutage()
+		endHold()
 	}
 }
 

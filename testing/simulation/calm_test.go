@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -251,6 +252,35 @@ func TestCalmRestartBesideANewerCatalog(t *testing.T) {
 		c.pause(6, 6)
 		c.net.Filter(c.leader.ip, m.ip, simnet.Filter{})
 		c.awaitQuiet()
+	})
+}
+
+// A site goes offline between the moments at which its nodes learn of a commit. Only the node that lacks it holds its requests.
+func TestCalmOfflineSiteWithANewerCatalog(t *testing.T) {
+	withCalm(t, 1, [][]string{{"a1", "b1", "b2"}}, func(c *calm) {
+		behind, ahead := c.nodes[1], c.nodes[2]
+		c.beginDayOn("a", "b", func(*day) {})
+		hasNoLatest := func(s sighting) bool { return s.is(health.NoLatest) }
+		c.alarms.expect(hasNoLatest)
+		defer c.expectAbsence([]*machine{behind})()
+		c.net.Cut(c.leader.ip, behind.ip)
+		c.insist("revoke", ahead, func(ctx context.Context, s *session) error {
+			_, err := s.RevokeVersion(ctx, calmGallery, stableImage, stableVersion, "unsafe")
+			return err
+		})
+		end := c.disconnectRegion("b")
+		c.pause(90, 90)
+		for m, holds := range map[*machine]bool{behind: true, ahead: false} {
+			err := c.try(c.operator, m, func(ctx context.Context, s *session) error {
+				_, err := s.send(ctx, http.MethodGet, "https://node/pullz", nil, nil)
+				return err
+			})
+			if holds != (err != nil) {
+				t.Errorf("%s should hold its requests: %t; got %v", m.name, holds, err)
+			}
+		}
+		end()
+		c.awaitQuietExcept(hasNoLatest)
 	})
 }
 
