@@ -32,11 +32,18 @@ func (l *linkLoad) add(bytes int64, began, now time.Time) {
 	l.last = now
 }
 
+// isUnknown reports whether no frame has arrived yet.
+func (l *linkLoad) isUnknown() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bytes == 0
+}
+
 // full reports whether the link keeps its rate. Each of the running requests may have received most of a frame.
 func (l *linkLoad) full(requests int, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.bytes > 0 && l.shortfallAt(now) <= float64(requests)*frame.DefaultTarget
+	return l.shortfallAt(now) <= float64(requests)*frame.DefaultTarget
 }
 
 func (l *linkLoad) shortfallAt(now time.Time) float64 {

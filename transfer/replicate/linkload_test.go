@@ -77,3 +77,24 @@ func TestSlowConnectionOnIdleLinkIsReplaced(t *testing.T) {
 		}
 	})
 }
+
+// All requests are far slower than the source was in an earlier run, for example under a new bandwidth limit.
+func TestLinkThatHasBecomeSlowRepeatsOnePiece(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newFixture(t, 8<<20)
+		w.to.Scratch = buffer.New(64 << 20)
+		speeds := NewSpeeds()
+		var repeated atomic.Int64
+		only := overOneLink(newRegionSource("only", w.from, w.to), 256<<10, func(int64) int64 { return 1 }, &repeated)
+		earlier := newRun(nil, Options{Speeds: speeds}).sourceSet
+		earlier.refresh([]Source{only})[0].speed.recordTransfer(1<<30, time.Second, earlier.now())
+
+		p, err := runAndCheck(t, w, func(o *Options) { o.Streams, o.Speeds = 16, speeds }, only)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p.Wasted > pieceStored*3/2 {
+			t.Errorf("%d chunks were requested twice: %+v", repeated.Load(), p)
+		}
+	})
+}

@@ -307,7 +307,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 		}
 		took := d.age(f)
 		if f.from == s {
-			if f.lags(took) && !s.load.full(s.inFlight, now) {
+			if f.lags(took) && d.hasRoomToRepeat(s, now) {
 				return p
 			}
 			continue
@@ -319,6 +319,15 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 		}
 	}
 	return nil
+}
+
+// hasRoomToRepeat reports whether a second request to s would not just take bandwidth from the others. Before the first
+// frame, the whole link may be slower than it was, so the run repeats only one piece to find out.
+func (d *dispatcher) hasRoomToRepeat(s *sourceState, now time.Time) bool {
+	if s.load.isUnknown() {
+		return !slices.ContainsFunc(d.open, func(p *piece) bool { return p.requests > 1 })
+	}
+	return !s.load.full(s.inFlight, now)
 }
 
 // expectedTime estimates how long a new request to s takes for this many bytes. The cached rate may be missing, or date
