@@ -52,6 +52,9 @@ func TestLiveness(t *testing.T) {
 // In this seed, only region b has a new version, and c asks the one node of b that cannot read their store.
 func TestLivenessWithOneFailingSourceNode(t *testing.T) { runLivenessSeed(t, 3145318208) }
 
+// In this seed, the store of b freezes for the node that is writing the last packs of a replica.
+func TestLivenessWithAFrozenLastWrite(t *testing.T) { runLivenessSeed(t, 2630351823) }
+
 func runLivenessSeed(t *testing.T, seed uint64) {
 	t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
 	withLiveness(t, seed, livenessLayouts, func(l *liveness) {

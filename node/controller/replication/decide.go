@@ -262,11 +262,13 @@ func (p *planner) listMeasurements() {
 // a job for another store lacks the memory, or another node could take over the lease.
 func (p *planner) dropHangingWrites(queue []*demand) {
 	for _, r := range queue {
-		if !r.holdsPacks || r.storeIdle < stallTime {
+		if r.storeIdle < stallTime {
 			continue
 		}
 		starves := func(j *demand) bool { return j.starved() && !j.sameStore(r) }
-		if r.phase == stopping && r.storeDown || r.hangs() && p.packsWanted && slices.ContainsFunc(p.jobs, starves) {
+		blocksMemory := r.holdsPacks && r.hangs() && p.packsWanted && slices.ContainsFunc(p.jobs, starves)
+		blocksLease := r.phase == stopping || r.finishing && r.handOver && r.hangs()
+		if blocksMemory || blocksLease && r.storeDown {
 			p.stop[r.key] = errStoreHangs
 		}
 	}

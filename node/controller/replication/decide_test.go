@@ -241,6 +241,10 @@ func TestDecide(t *testing.T) {
 		{"and holds back no second replica", usual, "a w frozen, a w slot2 store2", "start a"},
 		{"a dead store passes the lease on", idleNode, "a w writes nostore handover", "evict a"},
 		{"without saving the data", idleNode, "a w writes stops nostore", "drop a"},
+		{"or only its manifest", idleNode, "a w starves stops nostore", "drop a"},
+		{"a finishing job waits out a brief outage", idleNode, "a w writes finishes nostore handover", ""},
+		{"but not a long one", idleNode, "a w frozen finishes nostore handover", "drop a"},
+		{"unless no other node can take over", usual, "a w frozen finishes nostore", ""},
 
 		{"an older release waits", usual, "a s runs, b w older", "b: after a newer release"},
 		{"but not for a stalled link", usual, "a s stalls, b w older", "start b"},
