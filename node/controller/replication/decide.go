@@ -267,7 +267,7 @@ func (p *planner) dropHangingWrites(queue []*demand) {
 		}
 		starves := func(j *demand) bool { return j.starved() && !j.sameStore(r) }
 		blocksMemory := r.holdsPacks && r.hangs() && p.packsWanted && slices.ContainsFunc(p.jobs, starves)
-		blocksLease := r.phase == stopping || r.finishing && r.handOver && r.hangs()
+		blocksLease := r.phase == stopping || r.finishing && r.ownOutage && r.hangs()
 		if blocksMemory || blocksLease && r.storeDown {
 			p.stop[r.key] = errStoreHangs
 		}

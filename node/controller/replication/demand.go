@@ -49,6 +49,7 @@ type demand struct {
 	links     []gallery.RegionName // the regions that it can come from, best first; only its own for a local copy
 	linksDown bool                 // this node reaches none of them
 	storeDown bool                 // this node cannot read the target store, or is the only one that cannot write it
+	ownOutage bool                 // storeDown, but the cluster state says that another node of the region can use the store
 	handOver  bool                 // it is blocked here, and another node of the region may not be
 
 	missing      estimate // what its repository lacks

@@ -132,6 +132,7 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	if o.jobs[row.Key] == nil && row.Claim == nil && o.storeIdle[row.Store] >= storeTimeout {
 		r.storeDown = true // nothing should wait for a replica that would only join the hanging jobs
 	}
+	r.ownOutage = r.storeDown && len(o.others) > 0 && o.v.Readable(row)
 	complete := status.CompleteReplicas(o.v, row.Key.Disk, o.o.Region)
 	r.links, r.linksDown = o.links(complete)
 	r.handOver = r.storeDown && len(o.others) > 0 || r.linksDown && slices.ContainsFunc(r.links, o.othersMayReach)
