@@ -9,7 +9,7 @@ without_documents+='|mounts|dotnet|emulated|providers|demo|demo-full'
 # A result names a hash of its inputs, since its commit may be rebased, or missing from a shallow clone.
 tracked_files() { git ls-tree -r HEAD | grep -vF -e $'\t'"$results" -e $'\t'"$results_page"; }
 short_hash() { git hash-object --stdin | cut -c-12; }
-code_hash=$(tracked_files | grep -vE $'\\.md$|\t(docs/figures|testing/bench/figures/results)/' | short_hash)
+code_hash=$(tracked_files | grep -vE $'\\.md$|\t(docs/figures/|testing/bench/figures/(results/|blocks.tmpl))' | short_hash)
 whole_hash=$({ tracked_files && sed "/^$block_start/,/^$block_end/d" "$results_page"; } | short_hash)
 
 inputs_of() { if [[ $1 =~ ^($without_documents)$ ]]; then echo "$code_hash"; else echo "$whole_hash"; fi; }

@@ -88,6 +88,8 @@ func (s stage) print(out io.Writer) error {
 
 // record offers the stage's table to the manual.
 func (s stage) record() {
+	measure.Record(fmt.Sprint(s, ", off: sent, MB"), megabytes(s.Without.Sent))
+	measure.Record(fmt.Sprint(s, ", on: sent, MB"), megabytes(s.With.Sent))
 	for _, r := range rows {
 		if r.reference == freshStore {
 			measure.Record(fmt.Sprintf("%v, fresh: %s", s, r.name), r.value(regionResult{reads: s.Fresh}))

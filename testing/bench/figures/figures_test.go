@@ -67,6 +67,9 @@ func TestSamplesReachTheStoredResults(t *testing.T) {
 	if _, err := r.Of("pull: s"); err == nil {
 		t.Error("a median of 2 runs can be published")
 	}
+	if _, err := r.Once("pull: s"); err == nil {
+		t.Error("2 runs can be published as a single one")
+	}
 	for _, pattern := range []string{"^pull", "^nothing"} {
 		if _, err := r.Highest(pattern); err == nil {
 			t.Errorf("the peak of %q can be published", pattern)
@@ -79,6 +82,9 @@ func TestFailedRuns(t *testing.T) {
 	r, err := measurement{"test", 1, overLimit + "; false"}.measure()
 	if err != nil || len(r.FailedChecks) != 1 || !slices.Equal(r.Samples["memory"], series{300}) {
 		t.Errorf("a run above its limit must be kept and marked: %+v, %v", r, err)
+	}
+	if got, err := r.Once("memory"); got != 300 || err != nil {
+		t.Errorf("the single run gave %v, %v, want 300", got, err)
 	}
 	missedGoal := recorded(t, func(v *measure.Verdicts) { v.Goal("time", 3, 2, "s") })
 	for _, command := range []string{missedGoal + "; false", "true"} {

@@ -40,7 +40,7 @@ var measurements = []measurement{
 
 	// These are too long to repeat.
 	{"full-disk", 1, bench("memory", "-rows full")},
-	{"large", 1, bench("large", "-cap 1024 -readable 50 -sizes 50,500,5000 -disks 1000 -rows uploads,replicate,rebuild,real,nbd,new-node,gc")},
+	{"large", 1, bench("large", "-cap 1024 -readable 50 -sizes 50,500,5000 -disks 1000 -rows uploads,replicate,rebuild,real,nbd,new-node,gc,scrub,repair")},
 	{"aged", 1, bench("aging", "-mib 240 -modes rebuilt -builds 100")},
 	{"aged-year", 1, bench("aging", "-mib 48 -builds 365")},
 }

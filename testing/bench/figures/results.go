@@ -113,6 +113,15 @@ func (r *results) Of(format string, args ...any) (series, error) {
 	return r.Samples[name], nil
 }
 
+// Once returns the sample of a figure whose measurement is too long to repeat. The page must call it a single run.
+func (r *results) Once(format string, args ...any) (number, error) {
+	name := fmt.Sprintf(format, args...)
+	if n := len(r.Samples[name]); n != 1 {
+		return 0, fmt.Errorf("%q has %d samples from %s, and needs exactly 1", name, n, r.Command)
+	}
+	return number(r.Samples[name][0]), nil
+}
+
 // Highest returns the highest sample of all figures whose names match a regular expression.
 func (r *results) Highest(pattern string) (number, error) {
 	matcher, err := regexp.Compile(pattern)
