@@ -18,6 +18,8 @@ import (
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
+	"loggia/transfer/manifest"
+	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 	"loggia/transfer/serve"
 	"loggia/transfer/serve/servetest"
@@ -312,21 +314,57 @@ func TestOriginSendsOnce(t *testing.T) {
 	}
 }
 
+// inOtherFrames returns a region that has the disk's chunks in frames of its own, and no manifest.
+func (s *swarm) inOtherFrames() *servetest.Region {
+	const frameChunks = 16 // a publish puts about 21 into a frame
+	ctx, published := s.t.Context(), s.sites[0].View()
+	g := servetest.New(s.t, servetest.Memory())
+	w := g.Writer(nil)
+	framer := repository.Framer{Writer: w, Encoder: g.Encoder}
+	chunks := repository.ChunkReader{View: published, Frames: repository.NewNodeCache(4 << 20)}
+	added := map[chunk.ID]bool{}
+	add := func(ref chunk.Ref) error {
+		if added[ref.ID] {
+			return nil
+		}
+		added[ref.ID] = true
+		data := make([]byte, ref.Length)
+		err := errors.Join(chunks.ReadChunks(ctx, []chunk.Ref{ref}, data), framer.Add(ctx, pack.Data, ref.ID, data))
+		if err != nil || len(added)%frameChunks > 0 {
+			return err
+		}
+		return framer.Flush(ctx)
+	}
+
+	root, err := manifest.Open(ctx, published, s.v.Root)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	err = manifest.Walk(ctx, published, root, func(_ int64, leaf *manifest.Leaf) (err error) {
+		for _, ref := range leaf.Distinct() {
+			err = errors.Join(err, add(ref))
+		}
+		return err
+	})
+	if err := errors.Join(err, framer.Flush(ctx)); err != nil {
+		s.t.Fatal(err)
+	}
+	g.Live, err = w.Segment(ctx)
+	if err := errors.Join(err, w.Close()); err != nil {
+		s.t.Fatal(err)
+	}
+	return g
+}
+
 // After a defragmentation, the origin has other frames than the disk's frame table lists.
 func TestSwarmSharesOtherFrames(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 32<<20, 3)
 		origin := s.sites[0]
-		rewritten := servetest.New(t, servetest.Memory())
-		shifted := servetest.Params()
-		shifted.Span *= 2
-		rewritten.Publish(s.disk, shifted)
-		if other := rewritten.Publish(s.disk, servetest.Params()); other.Root != s.v.Root || other.Table == s.v.Table {
-			t.Fatal("the second layout must differ only in its frames")
-		}
-		_, err := copyTo(t, rewritten, s.v, Identity{}, nil, newRegionSource("origin", origin.Region, rewritten))
-		if err != nil {
-			t.Fatal(err)
+		rewritten := s.inOtherFrames()
+		p, err := copyTo(t, rewritten, s.v, Identity{}, nil, newRegionSource("origin", origin.Region, rewritten))
+		if err != nil || p.Sent > p.Total/100 {
+			t.Fatalf("only the manifest must be missing: %+v, %v", p, err)
 		}
 		origin.Region, origin.held = rewritten, rewritten.View()
 
