@@ -17,6 +17,7 @@ import (
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
 	"loggia/transfer/manifest"
+	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
 )
@@ -115,6 +116,25 @@ func (g *harness) wantRest() {
 	}
 }
 
+// collectChunks runs a collection, and returns the chunks that it has written.
+func (g *harness) collectChunks() (r collect.Report, written []chunk.ID) {
+	g.t.Helper()
+	before := g.Epoch
+	r = g.mustCollect()
+	g.must(g.View().Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
+		if p.Epoch <= before || p.Kind != pack.Data {
+			return nil
+		}
+		for _, f := range dir.Frames {
+			for _, ref := range f.Chunks {
+				written = append(written, ref.ID)
+			}
+		}
+		return nil
+	}))
+	return r, written
+}
+
 func TestDefragmentationPutsTheCurrentDiskInOrder(t *testing.T) {
 	key, err := frame.NewKey(bytes.Repeat([]byte{7}, 32))
 	if err != nil {
@@ -166,7 +186,7 @@ func TestDefragmentationComesToRest(t *testing.T) {
 		own := make([]servetest.Model, 10)
 		kept := make([][]string, len(own)) // oldest first
 		var stable string
-		rewrites := 0
+		rewrites, late := 0, 0
 		for build := range scale.Of(8, 30) {
 			base = g.rebuild(base, 12)
 			g.current = nil
@@ -202,14 +222,27 @@ func TestDefragmentationComesToRest(t *testing.T) {
 			if build < 5 { // a reframed model has very large frames, which hide scatter, so it first ages without compaction
 				continue
 			}
-			if g.mustCollect().Defragmented > 0 {
+			first, written := g.collectChunks()
+			if first.Defragmented > 0 {
 				rewrites++
 			}
-			g.wantRest()
+			// A run rewrites segments, which can put another copy of a chunk first. That can make a postponed rewrite
+			// small enough for the second run, which must leave the chunks of the first alone.
+			second, again := g.collectChunks()
+			if second.Defragmented > 0 {
+				late++
+				if slices.ContainsFunc(again, func(id chunk.ID) bool { return slices.Contains(written, id) }) {
+					t.Fatalf("the second collection has moved chunks of the first: %+v", second)
+				}
+			}
+			third := g.mustCollect()
+			if third.Defragmented > 0 || second.Obstacle != collect.NoObstacle || third.Obstacle != collect.NoObstacle {
+				t.Fatalf("the second collection: %+v\nthe third: %+v", second, third)
+			}
 		}
 		g.checkModels()
-		if rewrites == 0 {
-			t.Error("nothing was defragmented")
+		if rewrites == 0 || late > 2 || late >= rewrites {
+			t.Errorf("%d first and %d second collections have defragmented", rewrites, late)
 		}
 	}
 }
