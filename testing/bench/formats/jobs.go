@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"loggia/testing/bench/measure"
+	"loggia/testing/bench/warmup"
 )
 
 // job is a row of the table. Its scripts get the input file as $IN, its URLs as $ORIGIN and $STATIC, the raw disk as $RAW and
@@ -160,6 +161,10 @@ func (j job) runOnce(ctx context.Context, s *site, program string, rep int) (res
 	out := filepath.Join(s.dir, "out")
 	defer os.Remove(out)
 	version := fmt.Sprintf("NEW=new%d/i/1.0.0", rep) // a new gallery has no base version, so all data is sent
+
+	if err := warmup.Memory(ctx, 1<<30); err != nil { // the size of the disk
+		return result{}, err
+	}
 	cost, err := s.probe().Run(ctx, s.script(run, version))
 	if err != nil {
 		return result{}, err

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"loggia/testing/bench/measure"
+	"loggia/testing/bench/warmup"
 	"loggia/testing/harness/clusterlab"
 	"loggia/testing/harness/disks"
 	"loggia/testing/harness/s3servers"
@@ -112,10 +113,13 @@ func (r round) pipe(ctx context.Context, c *clusterlab.Cluster) error {
 	}
 	to.Stdin = data
 
+	if err := r.warm(ctx, s5cmd); err != nil { // before the reader starts, which would otherwise get ahead
+		return err
+	}
 	if err := from.Start(); err != nil {
 		return err
 	}
-	err = r.time(ctx, measure.Probe{}, s5cmd, measure.Piped, to)
+	err = r.record(ctx, measure.Probe{}, s5cmd, measure.Piped, to)
 	data.Close() // ends the reader if the writer has failed
 	return errors.Join(err, from.Wait())
 }
@@ -162,6 +166,21 @@ func (r round) farBucket(ctx context.Context, c *clusterlab.Cluster) error {
 }
 
 func (r round) time(ctx context.Context, probe measure.Probe, program, job string, cmd *exec.Cmd) error {
+	if err := r.warm(ctx, program); err != nil {
+		return err
+	}
+	return r.record(ctx, probe, program, job, cmd)
+}
+
+func (r round) warm(ctx context.Context, program string) error {
+	data, err := measure.Allocated(r.input(program))
+	if err != nil {
+		return err
+	}
+	return warmup.Memory(ctx, data)
+}
+
+func (r round) record(ctx context.Context, probe measure.Probe, program, job string, cmd *exec.Cmd) error {
 	cost, err := probe.Run(ctx, cmd)
 	if err != nil {
 		return fmt.Errorf("%s: %w", job, err)

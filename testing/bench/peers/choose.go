@@ -33,18 +33,10 @@ func installTools(ctx context.Context, names string) error {
 	return nil
 }
 
-// find puts the tools directory first in PATH, because mc is also the name of a file manager. It also exports this
-// program's path to the scripts.
+// find puts the tools directory first in PATH, because mc is also the name of a file manager.
 func find() error {
 	dir, err := gotools.Dir()
 	if err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	if err := os.Setenv("PEERS", self); err != nil {
 		return err
 	}
 	return os.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))

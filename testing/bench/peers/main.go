@@ -30,9 +30,6 @@ func main() {
 	jobs := flag.String("jobs", "", "comma-separated jobs (default: all); what a job needs is done before it. There are: "+strings.Join(jobNames(), " "))
 	names := flag.String("tools", "", "comma-separated tools (default: all). There are: "+strings.Join(toolNames(), " "))
 	clusterlab.Main("peers", func(ctx context.Context) error {
-		if len(os.Args) == 3 && os.Args[1] == warmArg {
-			return warm(os.Args[2])
-		}
 		flag.Parse()
 		if *install {
 			return installTools(ctx, *names)
