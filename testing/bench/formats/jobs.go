@@ -91,15 +91,18 @@ func (b *bench) runJobs(ctx context.Context) error {
 		if !b.selected.MatchString(j.name) {
 			continue
 		}
-		if err := b.runJob(ctx, j); err != nil {
-			return fmt.Errorf("%s: %w", j.name, err)
+		for rep := range b.reps {
+			if err := b.runJob(ctx, j, rep); err != nil {
+				return fmt.Errorf("%s: %w", j.name, err)
+			}
 		}
 	}
 	return b.report()
 }
 
-// runJob gives each build a site of its own, and runs them and the peer in alternating order.
-func (b *bench) runJob(ctx context.Context, j job) error {
+// runJob runs one repetition of the builds and the peer, in rotating order. Each build gets a new site, because a publish
+// would find the data of an earlier repetition even in another gallery, and send none.
+func (b *bench) runJob(ctx context.Context, j job, rep int) error {
 	raw, err := b.inputs.path(ctx, "debian.raw")
 	if err != nil {
 		return err
@@ -136,31 +139,29 @@ func (b *bench) runJob(ctx context.Context, j job) error {
 	}
 	sites[j.peer] = sites[current]
 
-	for rep := range b.reps {
-		for _, program := range measure.InTurn(rep, current, release, j.peer) {
-			if sites[program] == nil {
-				continue
-			}
-			r, err := j.runOnce(ctx, sites[program], program, rep)
-			if err != nil {
-				return fmt.Errorf("%s: %w", program, err)
-			}
-			r.Downloads = float64(origin.sent.Swap(0)) / float64(sizeOf(input))
-			fmt.Fprintf(os.Stderr, "%s, %s: %.2f s\n", j.name, program, r.Cost.Wall.Seconds())
-			b.results = append(b.results, r)
+	for _, program := range measure.InTurn(rep, current, release, j.peer) {
+		if sites[program] == nil {
+			continue
 		}
+		r, err := j.runOnce(ctx, sites[program], program)
+		if err != nil {
+			return fmt.Errorf("%s: %w", program, err)
+		}
+		r.Downloads = float64(origin.sent.Swap(0)) / float64(sizeOf(input))
+		fmt.Fprintf(os.Stderr, "%s, %s: %.2f s\n", j.name, program, r.Cost.Wall.Seconds())
+		b.results = append(b.results, r)
 	}
 	return nil
 }
 
-func (j job) runOnce(ctx context.Context, s *site, program string, rep int) (result, error) {
+func (j job) runOnce(ctx context.Context, s *site, program string) (result, error) {
 	run, check := j.run, j.check
 	if program == j.peer {
 		run, check = j.peerRun, "test -s out"
 	}
 	out := filepath.Join(s.dir, "out")
 	defer os.Remove(out)
-	version := fmt.Sprintf("NEW=new%d/i/1.0.0", rep) // a new gallery has no base version, so all data is sent
+	const version = "NEW=new/i/1.0.0"
 
 	if err := warmup.Memory(ctx, 1<<30); err != nil { // the size of the disk
 		return result{}, err
