@@ -2,6 +2,7 @@ package download
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"loggia/api/audit"
@@ -80,25 +81,29 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 		}
 	}
 
-	sent, err := r.o.Deltas.Send(ctx, deltas.Request{
+	request := deltas.Request{
 		Pair:       deltas.Pair{Disk: s.disk, Base: base.disk},
 		Want:       want,
 		Spans:      spans,
 		Seed:       *d.Seed,
 		Holding:    local.view.View,
 		View:       local.view.View,
-		BaseView:   base.view.View,
 		Admission:  admission.RequestFor(ctx, 1),
 		Buffers:    r.deltaSlots,
 		SendFrames: sendFrames,
-	}, w)
+	}
+	if !base.storeDown {
+		request.BaseView = base.view.View
+	}
+	sent, err := r.o.Deltas.Send(ctx, request, w)
 	r.countRead(local.row, sent, 0)
 	return err
 }
 
 // openBase opens the disk that a client's seed most likely is, or returns nil. That is the disk with the seed's root in
 // another version of the image, or else the same disk of the preceding version. Only versions that the client may read
-// count, because a delta reveals the ids of its base chunks and something of their content.
+// count, because a delta reveals the ids of its base chunks and something of their content. A base that is only in
+// stores that are down may have no view, because cached deltas need none.
 func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 	type candidate struct {
 		version gallery.Version
@@ -126,8 +131,12 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 		if !s.reader.mayRead(ctx, v, d.Gallery, d.Image, c.version.String()) {
 			continue
 		}
-		if base, err := s.reader.openComplete(ctx, c.disk, s.reader.onlyInDownStores(s.disk)); err == nil {
+		base, err := s.reader.openComplete(ctx, c.disk, s.reader.onlyInDownStores(s.disk))
+		if err == nil {
 			return base
+		}
+		if errors.Is(err, gallery.ErrUnavailable) && s.reader.onlyInDownStores(c.disk) {
+			return &replica{reader: s.reader, disk: c.disk, storeDown: true}
 		}
 	}
 	return nil

@@ -73,10 +73,10 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk, tryDown b
 }
 
 // onlyInDownStores reports whether a request for a disk has no other choice than to wait for a failing store. Only then
-// should it wait for the base of a delta, with which cached deltas can still be sent.
+// should it wait for the base of a delta.
 func (r *Reader) onlyInDownStores(disk *gallery.Disk) bool {
 	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates()
-	isUp := func(c candidate) bool { return c.row.Whole() && r.o.Repos.Down(c.row.Store) == nil }
+	isUp := func(c candidate) bool { return !c.row.Damaged() && r.o.Repos.Down(c.row.Store) == nil }
 	return !slices.ContainsFunc(candidates, isUp) && !r.readableElsewhere(disk)
 }
 

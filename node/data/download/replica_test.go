@@ -12,24 +12,30 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// The remains of a damaged replica may lack the chunks that cached deltas hold, so they are no other source.
-func TestOnlyCompleteReplicasAreAnotherSource(t *testing.T) {
+// A damaged replica, or its remains, may lack the chunks that cached deltas hold, so it is no other source.
+func TestOnlyIntactReplicasAreAnotherSource(t *testing.T) {
 	for name, tc := range map[string]struct {
 		local    gallery.ReplicaState
+		damaged  bool
 		farStore gallery.StoreState
 		want     bool
 	}{
-		"a complete local replica":          {gallery.ReplicaCompleted, gallery.StoreUnavailable, false},
-		"remains and a readable replica":    {gallery.ReplicaUnknown, gallery.StoreOK, false},
-		"remains and an unreadable replica": {gallery.ReplicaUnknown, gallery.StoreUnavailable, true},
+		"a complete local replica":          {gallery.ReplicaCompleted, false, gallery.StoreUnavailable, false},
+		"a damaged local replica":           {gallery.ReplicaCompleted, true, gallery.StoreUnavailable, true},
+		"remains and a readable replica":    {gallery.ReplicaUnknown, false, gallery.StoreOK, false},
+		"remains and an unreadable replica": {gallery.ReplicaUnknown, false, gallery.StoreUnavailable, true},
 	} {
 		disk := &gallery.Disk{ID: "d"}
 		s := state.New()
 		tx := s.Begin(1, 1, time.Now())
 		state.Put(tx, &gallery.Store{ID: "near", Region: "a", Name: "main", State: gallery.StoreOK})
 		state.Put(tx, &gallery.Store{ID: "far", Region: "b", Name: "main", State: tc.farStore})
-		state.Put(tx, &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: "a", Slot: 1}, Store: "near", State: tc.local,
-			Table: digest.Digest{1}})
+		local := &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: "a", Slot: 1}, Store: "near", State: tc.local,
+			Table: digest.Digest{1}}
+		if tc.damaged {
+			local.Reason = gallery.ReasonDamaged
+		}
+		state.Put(tx, local)
 		state.Put(tx, &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: "b", Slot: 1}, Store: "far",
 			State: gallery.ReplicaCompleted})
 		if err := tx.Commit(); err != nil {
