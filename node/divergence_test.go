@@ -52,6 +52,10 @@ func TestOnlyTheDivergedNodeStops(t *testing.T) {
 				c := newSimulatedCluster(t)
 				leader, _ := c.nodes[0].raft.Leader()
 				odd := c.nodes[slices.IndexFunc(c.nodes, func(n *Node) bool { return (n.ID() == leader) == onLeader })]
+				if name == "follower ahead" {
+					// A new connection compares histories. The leader would learn that it lacks an applied entry, and stop (C11).
+					c.refusing.Store(odd.config.Advertise, true)
+				}
 				c.diverge(odd)
 				if name == "follower ahead" {
 					entry, err := command.Encode(command.Header{Time: time.Now()}, &command.ExpiryHold{Reason: gallery.HoldOperator})

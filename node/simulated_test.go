@@ -7,6 +7,8 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,6 +26,8 @@ type simulatedCluster struct {
 	began   time.Time
 	nodes   []*Node
 	client  *client.Client // the operator's
+
+	refusing sync.Map // the addresses that refuse new connections from nodes; open ones continue
 }
 
 func newSimulatedCluster(t *testing.T) *simulatedCluster {
@@ -67,7 +71,13 @@ func (c *simulatedCluster) startIn(data string, number int, flags map[string]str
 	gossip, err := host.Gossip(7946)
 	c.must(err)
 	listen := func(context.Context, string) (net.Listener, error) { return host.Listen("7443") }
-	n, err := StartIn(c.t.Context(), World{Gossip: gossip, Network: port.Network{Dial: host.Dial, Listen: listen},
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		if _, refused := c.refusing.Load(address); refused {
+			return nil, syscall.ECONNREFUSED
+		}
+		return host.Dial(ctx, address)
+	}
+	n, err := StartIn(c.t.Context(), World{Gossip: gossip, Network: port.Network{Dial: dial, Listen: listen},
 		Count: func() time.Duration { return time.Since(c.began) }}, options, "test", slog.New(slog.DiscardHandler))
 	c.must(err)
 	c.t.Cleanup(func() { _ = n.Stop() })
