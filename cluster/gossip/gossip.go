@@ -147,6 +147,7 @@ func Start(o Options) (*Gossip, error) {
 	conf.Delegate = g
 	conf.Events = g
 	conf.Conflict = g
+	conf.Alive = startFilter{name: conf.Name, meta: meta, created: g.created}
 	conf.Logger = log.New(o.Output, "", 0)
 	if o.Transport != nil {
 		conf.Transport = o.Transport
