@@ -125,7 +125,8 @@ func (s *rot) checkStoredSegments() {
 			if kindOf(i.Key) != "i" {
 				return nil
 			}
-			b := store.stored(i.Key)
+			var b []byte
+			s.o.locked(func() { b = store.stored(i.Key) })
 			if len(bytes.Trim(b, "\x00")) == 0 {
 				return nil
 			}
