@@ -26,6 +26,7 @@ func TestQualifyRunsWhatIsMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	const commit = "\ngit add -A; git -c user.name=t -c user.email=t@example.org commit -qm x"
+	const afterDeadline = "sed -i 's/EPOCHSECONDS >= CI_DEADLINE/1/' .ci/qualify" + commit
 	for _, step := range []struct {
 		name, before, arguments, ran string
 		code                         int
@@ -42,6 +43,8 @@ func TestQualifyRunsWhatIsMissing(t *testing.T) {
 		{"a section that does not fit", `sed -i -E 's/^(test\tpassed\t)[0-9]+/\1900/' .ci/results.tsv`, "5", "dotnet", 1, "last took 900 s"},
 		{"another machine", "echo 'echo cannot run here: no NuGet' >bin/dotnet", "20 test dotnet", "test dotnet", 3, "(no NuGet)"},
 		{"an unknown section", "", "5 tset", "", 2, "choose from"},
+		{"an interrupted section", afterDeadline + "; echo false >bin/fuzz", "5 fuzz", "fuzz", 1, "fuzz\tpassed"},
+		{"a failure before the deadline", "echo 'echo --- FAIL: TestA; false' >bin/fuzz", "5 fuzz", "fuzz", 1, "fuzz\tfailed"},
 	} {
 		cmd := exec.Command("bash", "-c", step.before+"\n: >bin/ran; .ci/qualify "+step.arguments+
 			"; code=$?; cat .ci/results.tsv docs/reference/tested-with.md; echo ran: $(<bin/ran).; exit $code")
