@@ -77,7 +77,9 @@ func (s *sim) createTenant(name string) *tenant {
 		if err != nil {
 			return err
 		}
-		subscription, err := c.CreateSubscription(ctx, v1.Subscription{Tenant: created.ID, Name: name})
+		// The model is sorted by resource id, so an id that starts at random would change what a seed picks.
+		id := fmt.Sprintf("%.4x%s", name+"----", created.ID[8:])
+		subscription, err := c.CreateSubscription(ctx, v1.Subscription{ID: id, Tenant: created.ID, Name: name})
 		t.tenantID, t.subscription = created.ID, subscription.ID
 		return err
 	})
