@@ -49,6 +49,11 @@ func TestRestoreOfAnyAge(t *testing.T) {
 	}
 }
 
+// In this seed, the second backup has versions that the first lacks, and that were deleted later.
+func TestRestoreOfANewerBackup(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) { restoreAnyAge(t, 16618955151954472387) })
+}
+
 func restoreAnyAge(t *testing.T, seed uint64) {
 	<-time.After(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC))) // generations derive from the time since 2026
 	s := &sim{rand: rand.New(rand.NewPCG(seed, 2)), model: model{}, sessions: map[sessionKey]*session{}}
@@ -61,8 +66,11 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 	<-time.After(time.Minute) // the catalogs catch up
 	rescued, released := s.rescueEverything(), s.channelVersions()
 	settings := s.visibleSettings()
+	oldest, gotNewer := len(backups), false
 	for range 1 + s.rand.IntN(2) {
 		n := min(s.rand.IntN(2*len(backups)), len(backups)-1) // After the newest, the least garbage is unexplained.
+		oldest = min(oldest, n)
+		gotNewer = n > oldest
 		s.note("restoring backup %d of %d", n+1, len(backups))
 		s.loseAllNodes(backups[n], s.model, node.Restore)
 		s.must(s.operator, "turn GC on", func(ctx context.Context, c *session) error { return c.SwitchCollection(ctx, false) })
@@ -76,7 +84,11 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 	}
 
 	stored := s.dataPacks()
-	s.takeOver()
+	if gotNewer {
+		s.takeOver(s.deleteMissingEntries)
+	} else {
+		s.takeOver()
+	}
 	for _, v := range s.everyVersion() {
 		if current, exists := s.model[v.id].(version); exists && current.intact() {
 			s.checkTakenOver(current)
@@ -330,8 +342,9 @@ func (s *sim) channelVersions() map[string]string {
 	return served
 }
 
-// takeOver follows the runbook. It resolves the conflicts in which a store cannot be trusted, as an operator would.
-func (s *sim) takeOver() {
+// takeOver follows the runbook. It resolves the conflicts in which a store cannot be trusted, as an operator would,
+// and lets the callers resolve those that only they expect.
+func (s *sim) takeOver(resolvers ...func(operator *session)) {
 	operator := s.session(s.operator, s.nodeIn())
 	status, err := operator.Status(s.t.Context())
 	s.require(err)
@@ -353,6 +366,9 @@ func (s *sim) takeOver() {
 			s.violate(documented, "the takeover failed: %v", err)
 		}
 		s.resolveConflicts(operator)
+		for _, resolve := range resolvers {
+			resolve(operator)
+		}
 	}
 
 	s.eventually(documented, s.operator, s.nodeIn(), "see the end of the takeover", func(ctx context.Context, c *session) error {
@@ -389,6 +405,24 @@ func (s *sim) resolveConflicts(operator *session) {
 			}
 			return err
 		})
+	}
+}
+
+// deleteMissingEntries deletes the deleted versions again whose entries the takeover reports as missing. A cluster from an
+// older backup has written the catalog, so the takeover cannot tell a deletion from a version that this cluster never knew.
+func (s *sim) deleteMissingEntries(operator *session) {
+	list, err := operator.LaterChanges(s.t.Context())
+	s.require(err)
+	for _, r := range all[removed](s) {
+		v := r.was
+		missing := func(c v1.LaterChange) bool {
+			return c.Conflict != "" && c.Kind == v1.LaterDeletion && c.Subscription+":"+c.Name == v.catalogName()
+		}
+		if slices.ContainsFunc(list.Value, missing) {
+			s.must(v.owner.user, "delete "+v.String()+" again", func(ctx context.Context, c *session) error {
+				return c.DeleteVersion(ctx, v.gallery, v.image, v.name, client.Precondition{})
+			})
+		}
 	}
 }
 
