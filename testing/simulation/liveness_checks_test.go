@@ -38,14 +38,17 @@ const (
 	controllerLimit = 2 * time.Minute
 	// reactionTime lets gossip declare nodes dead and the leader withdraw their stores. Work must succeed before and after that.
 	reactionTime = 90 * time.Second
+	// lateHandoverTime is how long a healed fault can still cause a handover: the next ping, its timeout, and the handover's.
+	lateHandoverTime = 20 * time.Second
 	// maxElections allows an election and two handovers once the faults no longer change.
 	maxElections = 3
 )
 
 // checkProgress requires that everything works in the core.
 func (l *liveness) checkProgress() {
-	elections := l.elections()
+	elections := len(l.elections())
 	l.checkWrites(l.core)
+	l.writable = time.Now()
 	if l.oneIn(3) {
 		<-time.After(reactionTime)
 	}
@@ -66,7 +69,7 @@ func (l *liveness) checkProgress() {
 	l.checkRevocation(next)
 	l.checkImport()
 	l.checkScrub()
-	if n := l.elections() - elections; n > maxElections {
+	if n := len(l.elections()) - elections; n > maxElections {
 		l.violate(leaderStays, "%d leaders were elected", n)
 	}
 }
@@ -79,19 +82,35 @@ func (l *liveness) limitIn(region string) time.Duration {
 	return releaseLimit
 }
 
-var electedLine = regexp.MustCompile(`leader elected.* term=(\d+)`)
+var electedLine = regexp.MustCompile(`time=(\S+) .*leader elected.* term=(\d+)`)
 
-// elections counts the terms that have had a leader.
-func (l *liveness) elections() int {
-	terms := map[string]bool{}
+// elections returns the terms that have had a leader, and when the first node learned of each.
+func (l *liveness) elections() map[string]time.Time {
+	terms := map[string]time.Time{}
 	for _, m := range l.nodes {
 		log, err := os.ReadFile(m.log.Name())
 		l.require(err)
 		for _, match := range electedLine.FindAllSubmatch(log, -1) {
-			terms[string(match[1])] = true
+			at, err := time.Parse(time.RFC3339, string(match[1]))
+			l.require(err)
+			if first, seen := terms[string(match[2])]; !seen || at.Before(first) {
+				terms[string(match[2])] = at
+			}
 		}
 	}
-	return len(terms)
+	return terms
+}
+
+// handedOverLate reports, at most once, whether a fault that has ended moved the leadership after the check of writes. The
+// limits of the other checks apply only once the core has a leader again.
+func (l *liveness) handedOverLate() bool {
+	for _, at := range l.elections() {
+		if !l.writable.IsZero() && at.After(l.writable) && at.Before(l.lastHealed.Add(lateHandoverTime)) {
+			l.writable = time.Time{}
+			return true
+		}
+	}
+	return false
 }
 
 // checkWrites requires that each node accepts a write, and then has it.

@@ -30,6 +30,9 @@ type liveness struct {
 	backlog   []build // their only source is outside the core
 	underway  []build // they have a source in the core, and are being replicated when the faults begin
 	hosts     []*agentProcess
+
+	lastHealed time.Time // when the last temporary fault ended
+	writable   time.Time // when the core accepted writes after that
 }
 
 var (
@@ -55,6 +58,9 @@ func TestLivenessWithOneFailingSourceNode(t *testing.T) { runLivenessSeed(t, 314
 // In this seed, the store of b freezes for the node that is writing the last packs of a replica.
 func TestLivenessWithAFrozenLastWrite(t *testing.T) { runLivenessSeed(t, 2630351823) }
 
+// In this seed, a handover starts just before the faults change, and ends at a voter that c then cannot reach.
+func TestLivenessWithALateHandover(t *testing.T) { runLivenessSeed(t, 3526858408) }
+
 func runLivenessSeed(t *testing.T, seed uint64) {
 	t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
 	withLiveness(t, seed, livenessLayouts, func(l *liveness) {
@@ -68,6 +74,7 @@ func runLivenessSeed(t *testing.T, seed uint64) {
 			}
 			l.impose(o)
 			<-time.After(time.Duration(1+l.rand.IntN(40)) * time.Second)
+			l.lastHealed = time.Now()
 		}
 		l.impose(lasting)
 		l.checkProgress()

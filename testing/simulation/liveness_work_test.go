@@ -58,6 +58,11 @@ func (l *liveness) expectAs(u *user, p property, limit time.Duration, what strin
 		var last error
 		for {
 			left := limit - time.Since(began)
+			if left <= 0 && l.handedOverLate() {
+				l.checkWrites(l.core)
+				began = time.Now()
+				continue
+			}
 			if left <= 0 {
 				l.violate(p, "%s at %s, within %v: %v", what, m.name, limit, last)
 			}
