@@ -159,6 +159,9 @@ func TestMovedVersionSurvivesARestore(t *testing.T) {
 				s.prepare()
 				s.publishOnlyIn("b", servetest.Solid(s.r, 128<<10))
 				s.publishOnlyIn("a", servetest.Solid(s.r, 256<<10))
+				// A kept copy in the backup would start a read-back after the restore, which also saves b's copy.
+				s.collectAll(false)
+				<-time.After(collectTime)
 				backup := s.backUp()
 				s.drainFully("a", "b")
 				loseOriginal(s)
