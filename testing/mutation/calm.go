@@ -9,9 +9,11 @@ func init() {
 		b.tests = calmTests
 		bugs = append(bugs, b)
 	}
-	// The simulation shows this one only in most schedules.
+	// The simulation shows these only in some schedules.
 	bugs = append(bugs, bug{name: "an interrupted build loses its place", file: "node/controller/replication/resume.go",
 		pkg: "node/controller/replication", tests: "^TestDecide$", right: "if !other.interrupted() {", wrong: "if true {"})
+	bugs = append(bugs, bug{name: "a link that no replica needs is a problem", file: "node/status/linkneeds.go",
+		pkg: "node/status", tests: "^TestLinkBetweenNonVotersIsNeeded", right: "return n.awaited[l]", wrong: "return true"})
 }
 
 // calmBugs each make a guard or the scheduler harm a healthy cluster. Ordinary events must show that.
@@ -37,6 +39,4 @@ var calmBugs = []bug{
 	{name: "the links of a crashed node count as failed", file: "node/member/inquiry.go", violates: "but not link-down",
 		right: "return failed && r.Links.Link(from, to).State == links.Down",
 		wrong: "link := r.Links.Link(from, to)\nreturn link.State == links.Down && (failed || time.Since(link.Since) >= linkDelay)"},
-	{name: "a link that no replica needs is a problem", file: "node/status/linkneeds.go", violates: "but not link-down",
-		right: "return n.awaited[l]", wrong: "return true"},
 }
