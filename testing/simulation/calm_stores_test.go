@@ -17,6 +17,9 @@ import (
 
 const redundancyReturns property = "a passing fault leaves no lasting loss of redundancy"
 
+// reopenLimit is the documented minute between attempts to open a store, and some time for the attempt.
+const reopenLimit = time.Minute + 10*time.Second
+
 // storeFault is a passing fault of the second store of region b.
 type storeFault struct {
 	name    string
@@ -70,9 +73,22 @@ func (c *calm) runStoreFaults(list ...storeFault) {
 		})
 		c.pause(5, 60)
 		store.Heal()
+		if f.restart {
+			c.awaitReopening("b")
+		}
 		c.awaitSeparate(v, "b")
 		endFault()
 		c.awaitQuiet()
+	}
+}
+
+// awaitReopening requires that all nodes of a region are ready after their next attempt to open a store that has returned.
+func (c *calm) awaitReopening(region string) {
+	deadline := time.Now().Add(reopenLimit)
+	for _, m := range c.nodesOf(region) {
+		if err := c.within(time.Until(deadline), m.Ready); err != nil {
+			c.violate(nodesRun, "%s is not ready: %v", m.name, err)
+		}
 	}
 }
 
