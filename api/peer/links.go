@@ -78,7 +78,8 @@ type observedStream struct {
 
 func (s *observedStream) Read(p []byte) (int, error) {
 	n, err := s.ReadCloser.Read(p)
-	if n > 0 && time.Since(s.reported) >= time.Second {
+	// A read that fails returns the start of an HTTP chunk, however long ago that arrived.
+	if n > 0 && err == nil && time.Since(s.reported) >= time.Second {
 		s.reported = time.Now()
 		s.observer.Succeeded(s.node, 0)
 	}

@@ -28,6 +28,7 @@ func TestRequestsFeedTheObserver(t *testing.T) {
 		"an error response":  {"HTTP/1.0 503 Busy\r\n\r\n", "up"},
 		"a slow handler":     {"||" + ok + "{}", "suspect up"},
 		"a slow stream":      {ok + "|{|}", "up up up"},
+		"a broken stream":    {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{|", "up"},
 		"a lost connection":  {"|", "suspect"},
 		"no connection":      {"", "down suspect"},
 	} {
