@@ -341,6 +341,28 @@ func TestCalmFixBesideABuildThatHoldsAllMemory(t *testing.T) {
 	})
 }
 
+// Only a measurement shows that the fix is much smaller than the builds. It may go to the node that has just become unreachable.
+func TestCalmFixBesideASilentSource(t *testing.T) {
+	for silent := range 2 {
+		t.Run(fmt.Sprint(silent), func(t *testing.T) {
+			withCalm(t, 1, [][]string{{"a1", "b1", "b2", "w1", "d2"}}, func(c *calm) {
+				d := c.beginDayOn("b", "d", func(d *day) {
+					for range 2 {
+						d.stage(d.newImage(), d.newData(buildSize/3))
+					}
+					d.limitLink()
+				})
+				d.startWork()
+				c.pause(10, 10)
+				c.net.Cut(c.nodesOf("b")[silent].ip, c.nodesOf("d")[0].ip)
+				d.releaseFix()
+				c.net.HealAll()
+				d.finish()
+			})
+		})
+	}
+}
+
 // A recovery is no ordinary event, but the start of the second survivor is. The leader needs a moment to reach that node,
 // which meanwhile reads the catalog that the leader has written to their store.
 func TestCalmLateSurvivor(t *testing.T) {

@@ -238,7 +238,7 @@ func (p *planner) askAboutSharedData(r *demand) waitReason {
 }
 
 // listMeasurements orders the requested measurements. The latest release is first, or it would wait until those of a
-// whole backfill have been measured.
+// whole backfill have been measured. Repetitions of failed ones come last, so that they displace none that keeps a slot idle.
 func (p *planner) listMeasurements() {
 	slices.SortStableFunc(p.questions, func(a, b question) int {
 		awaitedA, awaitedB := a.r.awaitedBeside(a.other), b.r.awaitedBeside(b.other)
@@ -250,12 +250,13 @@ func (p *planner) listMeasurements() {
 	listed := map[*demand]bool{}
 	for _, q := range p.questions {
 		for _, r := range []*demand{q.r, q.other} {
-			if r.measurable() && !listed[r] {
+			if (r.measurable() || r.remeasurable) && !listed[r] {
 				listed[r] = true
 				p.measure = append(p.measure, r)
 			}
 		}
 	}
+	slices.SortStableFunc(p.measure, func(a, b *demand) int { return trueFirst(a.measurable(), b.measurable()) })
 }
 
 // dropHangingWrites gives up the unsaved data of jobs whose store does not take it, if it keeps other work from going on:

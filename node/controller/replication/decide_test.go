@@ -46,6 +46,7 @@ var traits = map[string]func(*demand){
 	"4k":        func(r *demand) { r.smallDisk, r.size, r.most = true, 4<<10, 4<<10 },
 	"begun":     func(r *demand) { r.missing.bytes, r.least = 32<<20, 32<<20 },
 	"failed":    func(r *demand) { r.unmeasurable = true },
+	"due":       func(r *demand) { r.unmeasurable, r.remeasurable = true, true },
 	"store2":    func(r *demand) { r.target.Store = "2" },
 	"writes": func(r *demand) {
 		r.phase, r.storeBound, r.storeIdle, r.holdsPacks = running, true, dependencyTimeout, true
@@ -200,6 +201,7 @@ func TestDecide(t *testing.T) {
 		{"nor under an inbound limit", limited, "a w twin runs high, b s alien runs, c w unknown high",
 			"c" + checking + "; measure c"},
 		{"a failed measurement holds nothing back", usual, "a w twin runs, b w unknown failed", "start b"},
+		{"nor after its backoff", usual, "a w twin runs, b w unknown due", "start b"},
 		{"a backfill is not measured to its end", usual, "a w twin runs, b w twin, c w twin, d w twin, e w twin, f w unknown",
 			"b" + shared + "; c" + shared + "; d" + shared + "; e" + shared + "; f: behind 5 transfers from w"},
 
@@ -218,7 +220,10 @@ func TestDecide(t *testing.T) {
 		{"a release that is not small queues", usual, "a w small runs, b w twin runs, c w alien release", "c" + behind},
 		{"the latest release is measured first", usual, "a w twin runs, b w alien runs, c w unknown release, d w unknown release",
 			"c" + behind + "; d: behind 3 transfers from w; measure d; measure c"},
-		{"until it has proved large", usual, "a w twin runs, b w alien runs, c w unknown begun release", "c" + behind},
+		{"but not during its backoff", usual, "a w twin runs, b w alien runs, c w unknown release failed", "c" + behind},
+		{"and afterwards last", usual, "a w twin runs, b w alien runs, c w unknown release, d w unknown release due",
+			"c" + behind + "; d: behind 3 transfers from w; measure c; measure d"},
+		{"a release is measured until it has proved large", usual, "a w twin runs, b w alien runs, c w unknown begun release", "c" + behind},
 		{"a release passes a build that contains it", usual, "a w twin runs, b w part release", "start b"},
 		{"which then waits for it", usual, "a w twin runs, b w part release runs", "stop a"},
 		{"a fix passes a larger newer release", usual, "a w twin runs, b w small older fix", "start b"},

@@ -54,6 +54,7 @@ type demand struct {
 
 	missing      estimate // what its repository lacks
 	unmeasurable bool     // the last attempt to find that has failed
+	remeasurable bool     // unmeasurable, but the backoff has ended
 	smallDisk    bool     // the whole disk stores less than smallDiskBytes
 	size         int64    // an upper bound of the missing bytes
 	least, most  int64    // bounds of the part of them that is not in the store yet

@@ -8,6 +8,7 @@ import (
 	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pace"
@@ -20,18 +21,24 @@ const (
 	// measurementBytes is the memory of each: one buffer to decompress, and one for its request. It has a pool of its own,
 	// because the transfers that a small release should pass may hold all of theirs.
 	measurementBytes = 2 << 20
-	// measureRetryDelay is how long the scheduler does without a measurement that has failed.
-	measureRetryDelay = time.Minute
+	// unmeasurableTime is how long no replica waits for a measurement that has failed.
+	unmeasurableTime = time.Minute
 	// maxKeptNodes limits the bytes of the manifest nodes that measurements keep for later jobs.
 	maxKeptNodes = 8 << 20
 )
+
+// measureBackoff delays the repetition of a failed measurement that could let a small release pass. The first delay is
+// short, because a timeout tries only one source, which then ranks last.
+var measureBackoff = backoff.Policy{Base: time.Second, Max: unmeasurableTime}
 
 // measurement is what the loop knows about the missing data of an incomplete replica. Loop.mu guards it.
 type measurement struct {
 	repository gallery.RepositoryKey
 	missing    estimate
 	nodes      *replicate.Peeked // downloaded so far
-	retryAt    time.Time         // after a failure
+
+	failures int // consecutive
+	failedAt time.Time
 
 	// Of the comparison in progress, which is the job's own if cancel is nil.
 	tally   *tally
@@ -150,7 +157,8 @@ func (l *Loop) startMeasurement(ctx context.Context, r *demand, m *measurement, 
 		defer l.mu.Unlock()
 		if m.tally == t {
 			m.stop()
-			m.retryAt = l.o.Clock.Now().Add(measureRetryDelay)
+			m.failures++
+			m.failedAt = l.o.Clock.Now()
 			l.Poke()
 		}
 	}
@@ -172,6 +180,7 @@ func (l *Loop) startMeasurement(ctx context.Context, r *demand, m *measurement, 
 		defer l.mu.Unlock()
 		if err == nil {
 			t.finish(whole)
+			m.failures = 0
 		}
 		if more := nodes.Size() - m.nodes.Size(); more > 0 && l.keptNodes()+more <= maxKeptNodes && l.jobs[r.key] == nil {
 			m.nodes = nodes

@@ -36,6 +36,38 @@ func TestSilentMeasurementHoldsNothingBack(t *testing.T) {
 	})
 }
 
+func TestFailedMeasurementOfAReleaseIsRepeated(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r := newHarness(t, 1)
+		defer r.stop()
+		r.start(1)
+		publish := func(n int) {
+			upload := controllertest.Completion(r.OpenUpload("a", 1<<20), disk(n), digest.Of([]byte{byte(n)}))
+			upload.Data, upload.Stored = 1<<20, 1<<20
+			r.Do(upload)
+			r.Do(&command.VersionPut{Version: r.version(n, "")})
+		}
+		for n := 1; n <= linkSlots; n++ {
+			publish(n)
+			time.Sleep(2 * stallTime)
+		}
+
+		publish(linkSlots + 1)
+		wantMeasurements := func(during time.Duration, want int64) {
+			t.Helper()
+			time.Sleep(during / 2)
+			if got := r.openRequests.Load() - linkSlots; got != want {
+				t.Fatalf("%d measurements in a period of %v, want %d", got, during, want)
+			}
+			time.Sleep(during / 2)
+		}
+		for delay := time.Second; delay < unmeasurableTime; delay *= 2 {
+			wantMeasurements(stallTime, 1)
+			wantMeasurements(delay, 0)
+		}
+	})
+}
+
 func TestBacklogOfSmallDisksIsNotMeasured(t *testing.T) {
 	for stored, want := range map[int64]int{smallDiskBytes - 1: 0, smallDiskBytes: linkSlots} {
 		bubble.Test(t, func(t *testing.T) {

@@ -139,7 +139,7 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	if h.linksDown && !r.linksDown {
 		*h = history{linkReturned: true, reindexUntil: h.reindexUntil, need: h.need, receipts: h.receipts}
 		if m := o.measurements[row.Key]; m != nil {
-			m.retryAt = time.Time{}
+			m.failures = 0
 		}
 	}
 	h.linksDown = r.linksDown
@@ -184,14 +184,26 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 	return r
 }
 
+// describeFailure fills in whether a replica's measurement has failed recently, and whether it may be repeated.
+func (o *observer) describeFailure(r *demand, m *measurement) {
+	until := m.failedAt.Add(unmeasurableTime)
+	if m.failures == 0 || !until.After(o.now) {
+		return
+	}
+	r.unmeasurable = true
+	if retryAt := m.failedAt.Add(measureBackoff.Ceiling(m.failures - 1)); retryAt.After(o.now) {
+		until = retryAt
+	} else {
+		r.remeasurable = !r.missing.done
+	}
+	earliest(&o.next, until)
+}
+
 // describeMissing fills in how much data a replica lacks, given MaxTransfer of its disk.
 func (o *observer) describeMissing(r *demand, row *gallery.Replica, stored int64) {
 	if m := o.measurements[row.Key]; m != nil {
 		r.missing = m.missing
-		r.unmeasurable = m.retryAt.After(o.now)
-		if r.unmeasurable {
-			earliest(&o.next, m.retryAt)
-		}
+		o.describeFailure(r, m)
 	}
 	r.smallDisk = stored < smallDiskBytes
 	r.size = stored
