@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -160,6 +161,17 @@ func (c *calm) expectAbsence(group []*machine) (end func()) {
 		return containsAll(group, nodes) || containsAll(across(observer), nodes)
 	}
 	lostVoters := len(keepIf(group, func(m *machine) bool { return slices.Contains(voters, m) }))
+	// The last commit may reach only one of 2 nodes before both lose the quorum. The other then finds a newer catalog in their
+	// store, and cannot catch up.
+	var behind *machine // guarded by alarms.mu
+	isBehindItsNeighbor := func(m *machine) bool {
+		site := c.nodesOf(m.region)
+		if len(site) < 2 || !containsAll(group, site) && (2*lostVoters < len(voters) || !containsAll(across(group[0]), site)) {
+			return false
+		}
+		behind = cmp.Or(behind, m)
+		return m == behind
+	}
 
 	if slices.Contains(group, leader) {
 		endElection := c.alarms.expect(func(s sighting) bool { return s.is(health.NoLeader) })
@@ -173,6 +185,8 @@ func (c *calm) expectAbsence(group []*machine) (end func()) {
 			return slices.Contains(group, s.by) || 2*lostVoters >= len(voters)
 		case s.is(health.QuorumAtRisk):
 			return lostVoters > 0 || slices.Contains(group, s.by)
+		case s.is(health.OutdatedState):
+			return isBehindItsNeighbor(c.machineAt(s.Subject))
 		case s.is(health.StoreDown):
 			return isLost(s.by, s.Store[:1])
 		case s.is(health.DataUnreadable, health.ReplicationStuck):

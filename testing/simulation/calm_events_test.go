@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -131,15 +130,6 @@ func (c *calm) disconnectRegion(region string) (end func()) {
 		ends := strings.Split(s.Subject, " - ")
 		return s.is(health.LinkDown) && slices.Contains(ends, region) && ends[0] != ends[1]
 	})
-	// The last commit may reach only one of 2 nodes. The other then finds a newer catalog in their store, and cannot catch up.
-	var behind string // guarded by alarms.mu
-	endHold := c.alarms.expect(func(s sighting) bool {
-		if len(site) < 2 || !s.is(health.OutdatedState) || !slices.Contains(site, c.machineAt(s.Subject)) {
-			return false
-		}
-		behind = cmp.Or(behind, s.Subject)
-		return s.Subject == behind
-	})
 	for _, m := range site {
 		c.away[m] = true
 	}
@@ -155,7 +145,6 @@ func (c *calm) disconnectRegion(region string) (end func()) {
 		clear(c.away)
 		endAbsence()
 		endOutage()
-		endHold()
 	}
 }
 

@@ -257,6 +257,15 @@ func TestCalmRestartBesideANewerCatalog(t *testing.T) {
 
 // A site goes offline between the moments at which its nodes learn of a commit. Only the node that lacks it holds its requests.
 func TestCalmOfflineSiteWithANewerCatalog(t *testing.T) {
+	loseQuorumBesideANewerCatalog(t, func(c *calm) func() { return c.disconnectRegion("b") })
+}
+
+// The same happens if the only voter ends between those moments.
+func TestCalmLostVoterAndANewerCatalog(t *testing.T) {
+	loseQuorumBesideANewerCatalog(t, func(c *calm) func() { return c.interrupt(c.kill, c.leader) })
+}
+
+func loseQuorumBesideANewerCatalog(t *testing.T, begin func(*calm) (end func())) {
 	withCalm(t, 1, [][]string{{"a1", "b1", "b2"}}, func(c *calm) {
 		behind, ahead := c.nodes[1], c.nodes[2]
 		c.beginDayOn("a", "b", func(*day) {})
@@ -268,7 +277,7 @@ func TestCalmOfflineSiteWithANewerCatalog(t *testing.T) {
 			_, err := s.RevokeVersion(ctx, calmGallery, stableImage, stableVersion, "unsafe")
 			return err
 		})
-		end := c.disconnectRegion("b")
+		end := begin(c)
 		c.pause(90, 90)
 		for m, holds := range map[*machine]bool{behind: true, ahead: false} {
 			err := c.try(c.operator, m, func(ctx context.Context, s *session) error {
@@ -279,6 +288,7 @@ func TestCalmOfflineSiteWithANewerCatalog(t *testing.T) {
 				t.Errorf("%s should hold its requests: %t; got %v", m.name, holds, err)
 			}
 		}
+		c.net.HealAll()
 		end()
 		c.awaitQuietExcept(hasNoLatest)
 	})
