@@ -61,6 +61,9 @@ func TestLivenessWithAFrozenLastWrite(t *testing.T) { runLivenessSeed(t, 2630351
 // In this seed, a handover starts just before the faults change, and ends at a voter that c then cannot reach.
 func TestLivenessWithALateHandover(t *testing.T) { runLivenessSeed(t, 3526858408) }
 
+// In this seed, the node of the home region begins to compute digests just before it notices that its store is frozen.
+func TestLivenessWithFrozenDigests(t *testing.T) { runLivenessSeed(t, 151087663) }
+
 func runLivenessSeed(t *testing.T, seed uint64) {
 	t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
 	withLiveness(t, seed, livenessLayouts, func(l *liveness) {

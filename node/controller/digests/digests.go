@@ -108,7 +108,7 @@ func (c *Controller) due(v *state.View) (due map[gallery.TenantID][]*gallery.Ima
 				continue
 			}
 			wait = min(wait, pollInterval)
-			if c.owner(v, row, digests) != c.o.Self {
+			if !c.isOwner(v, row, digests) {
 				continue
 			}
 			if left := c.retryIn(digests); left > 0 {
@@ -131,30 +131,49 @@ func (c *Controller) mostUrgent(v *state.View, due []*gallery.ImageVersion) *gal
 	return due[max(aliased, 0)]
 }
 
-// owner picks one live node of the regions that have a version. It starts in the home region, which has the data first,
-// so that replication does not move running work. Each failure passes the work to the next node.
-func (c *Controller) owner(v *state.View, row *gallery.ImageVersion, failed *gallery.FeedDigests) gallery.NodeID {
-	var home, others []gallery.NodeID
+// isOwner reports whether this node is the first candidate for a version, or the first whose stores are readable. A read
+// of a store that hangs may never return, so the latter does not wait for the failure of the former.
+func (c *Controller) isOwner(v *state.View, row *gallery.ImageVersion, failed *gallery.FeedDigests) bool {
+	nodes := c.candidates(v, row, failed)
+	if len(nodes) > 0 && nodes[0].ID == c.o.Self {
+		return true
+	}
+	i := slices.IndexFunc(nodes, func(n *gallery.Node) bool { return isReadableIn(v, row, n.Region) })
+	return i >= 0 && nodes[i].ID == c.o.Self
+}
+
+// isReadableIn reports whether a region has each disk of a version in a readable store.
+func isReadableIn(v *state.View, row *gallery.ImageVersion, region gallery.RegionName) bool {
+	readable := func(r *gallery.Replica) bool { return r.Key.Region == region && state.WasComplete(r) && v.Readable(r) }
+	lacks := func(d gallery.VersionDisk) bool { return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), readable) }
+	return !slices.ContainsFunc(row.Disks, lacks)
+}
+
+// candidates orders the live nodes of the regions that have a version. It starts in the home region, which has the data
+// first, so that replication does not move running work. Each failure passes the work to the next node.
+func (c *Controller) candidates(v *state.View, row *gallery.ImageVersion, failed *gallery.FeedDigests) []*gallery.Node {
+	var home, others []*gallery.Node
 	for _, region := range v.ServingRegions(row) {
 		for _, node := range v.Nodes(region) {
 			switch {
 			case !c.o.Nodes.TakesWork(node.ID):
 			case region == row.Location:
-				home = append(home, node.ID)
+				home = append(home, node)
 			default:
-				others = append(others, node.ID)
+				others = append(others, node)
 			}
 		}
 	}
 	if len(home)+len(others) == 0 {
-		return ""
+		return nil
 	}
 	pick := int(crc32.ChecksumIEEE([]byte(row.Disks[0].Disk))>>1) % max(len(home), 1)
 	if failed != nil {
 		pick += failed.Failures
 	}
 	nodes := append(home, others...)
-	return nodes[pick%len(nodes)]
+	pick %= len(nodes)
+	return slices.Concat(nodes[pick:], nodes[:pick])
 }
 
 func (c *Controller) retryIn(failed *gallery.FeedDigests) time.Duration {

@@ -186,10 +186,10 @@ func TestWorkPassesToAnotherNode(t *testing.T) {
 
 	var dead gallery.NodeID
 	c, v := New(Options{Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return id != dead })}), r.Machine.View()
-	owner := c.owner(v, row, nil)
-	afterFailure := c.owner(v, row, &gallery.FeedDigests{Failures: 1})
+	owner := c.candidates(v, row, nil)[0].ID
+	afterFailure := c.candidates(v, row, &gallery.FeedDigests{Failures: 1})[0].ID
 	dead = owner
-	if afterDeath := c.owner(v, row, nil); afterDeath == owner || afterFailure != afterDeath || v.Node(afterDeath).Region != "north" {
+	if afterDeath := c.candidates(v, row, nil)[0].ID; afterDeath == owner || afterFailure != afterDeath || v.Node(afterDeath).Region != "north" {
 		t.Errorf("owner %s, after a failure %s, after its death %s", owner, afterFailure, afterDeath)
 	}
 }

@@ -40,7 +40,7 @@ func newJob(v *state.View, row *gallery.ImageVersion) *job {
 }
 
 // needed reports whether a feed still waits for the job's result. It does not check which node the version is assigned
-// to (see Controller.owner), so that a change in gossip's view of the live nodes cannot restart a running job.
+// to (see Controller.isOwner), so that a change in gossip's view of the live nodes cannot restart a running job.
 func (j *job) needed(v *state.View) bool {
 	row := v.Version(j.row.Ref)
 	return j.digests.Describes(row) && !v.FeedDigests(row.Ref).Complete() &&
