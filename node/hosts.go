@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"net/http"
 
 	"loggia/gallery"
@@ -12,7 +13,7 @@ func (n *Node) newFleet() *fleet.Fleet {
 		Self:        n.id.Node,
 		Region:      n.id.Region,
 		State:       n.machine,
-		Raft:        n.progress,
+		Raft:        leaderForAgents{n},
 		Reads:       n.reads,
 		Intake:      n.intake,
 		Connections: n.polls,
@@ -21,6 +22,26 @@ func (n *Node) newFleet() *fleet.Fleet {
 		Clock:       n.clock,
 		Log:         n.logger("hosts"),
 	})
+}
+
+// leaderForAgents implements fleet.Raft.
+type leaderForAgents struct{ n *Node }
+
+var errCannotReport = errors.New("this node cannot connect to the leader")
+
+// Stalled also fails if entries arrive, but the reports of hosts cannot leave. The hosts would soon count as offline.
+func (l leaderForAgents) Stalled() error {
+	leader, known := l.n.raft.Leader()
+	if known && l.n.reads.Age() >= followerTimeout && !l.n.roster.Reaches(leader) {
+		return errCannotReport
+	}
+	return l.n.progress.Stalled()
+}
+
+// Leader reports none while the node is stalled, because agents of all releases then switch to another node.
+func (l leaderForAgents) Leader() (gallery.NodeID, bool) {
+	leader, known := l.n.raft.Leader()
+	return leader, known && l.Stalled() == nil
 }
 
 // HostCount counts the hosts of all subscriptions.

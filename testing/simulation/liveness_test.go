@@ -64,6 +64,31 @@ func TestLivenessWithALateHandover(t *testing.T) { runLivenessSeed(t, 3526858408
 // In this seed, the node of the home region begins to compute digests just before it notices that its store is frozen.
 func TestLivenessWithFrozenDigests(t *testing.T) { runLivenessSeed(t, 151087663) }
 
+// A node of b receives entries, but cannot connect to any other. Its agent must move before the host counts as offline.
+func TestLivenessWithUndeliverableReports(t *testing.T) {
+	for blocked := range 2 {
+		t.Run(fmt.Sprint(blocked), func(t *testing.T) {
+			withLiveness(t, 1, [][]string{{"a1", "b1", "b2"}}, func(l *liveness) {
+				outsider, o := l.nodes[1+blocked], newOutage()
+				l.core = keepIf(l.nodes, func(m *machine) bool { return m != outsider })
+				l.startWork()
+				for _, m := range l.core {
+					o.breakLink(outsider, m, closedPort)
+				}
+				l.impose(o)
+				for range 12 {
+					<-time.After(20 * time.Second)
+					l.checkWrites(l.core)
+					l.expect(coreRollsOut, attemptTimeout, "show the host as online", func(ctx context.Context, c *session) error {
+						host, err := c.Host(ctx, "host-b")
+						return errUnless(err, host.State != v1.HostOffline, host.State)
+					}, l.core[0])
+				}
+			})
+		})
+	}
+}
+
 func runLivenessSeed(t *testing.T, seed uint64) {
 	t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
 	withLiveness(t, seed, livenessLayouts, func(l *liveness) {
