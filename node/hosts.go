@@ -30,9 +30,11 @@ type leaderForAgents struct{ n *Node }
 var errCannotReport = errors.New("this node cannot connect to the leader")
 
 // Stalled also fails if entries arrive, but the reports of hosts cannot leave. The hosts would soon count as offline.
+// Without a better node in the region, the agents stay, since other regions may be slow or unreachable for them too.
 func (l leaderForAgents) Stalled() error {
 	leader, known := l.n.raft.Leader()
-	if known && l.n.reads.Age() >= followerTimeout && !l.n.roster.Reaches(leader) {
+	cutOff := known && l.n.reads.Age() >= followerTimeout && !l.n.roster.Reaches(leader) // and so impaired itself
+	if cutOff && l.n.roster.HasUnimpairedNode(string(l.n.id.Region)) {
 		return errCannotReport
 	}
 	return l.n.progress.Stalled()

@@ -48,12 +48,16 @@ func (r Roster) TakesWork(id gallery.NodeID) bool {
 	case m.Meta.Impairment.NoLeader:
 		return false
 	case m.Meta.Impairment.NoStore, m.Meta.Impairment.NoIndex: // without a better node, it must try and report why the work fails
-		return !slices.ContainsFunc(r.Gossip.Members(), func(other gossip.Member) bool {
-			unimpaired := other.Meta.Impairment == gossip.Impairment{}
-			return other.Meta.Region == m.Meta.Region && other.State == gossip.IsAlive && unimpaired
-		})
+		return !r.HasUnimpairedNode(m.Meta.Region)
 	}
 	return true
+}
+
+// HasUnimpairedNode reports whether gossip knows a live node of a region that advertises no impairment.
+func (r Roster) HasUnimpairedNode(region string) bool {
+	return slices.ContainsFunc(r.Gossip.Members(), func(m gossip.Member) bool {
+		return m.Meta.Region == region && m.State == gossip.IsAlive && m.Meta.Impairment == gossip.Impairment{}
+	})
 }
 
 // CanSubstitute reports whether this node may leave work to another. Unlike TakesWork, it is false in case of doubt.

@@ -89,6 +89,34 @@ func TestLivenessWithUndeliverableReports(t *testing.T) {
 	}
 }
 
+// A node that is alone in its region keeps its agents, for which the other regions may be just as unreachable.
+func TestLivenessWithUndeliverableReportsAndNoNeighbor(t *testing.T) {
+	withLiveness(t, 1, [][]string{{"a1", "b1", "c1"}}, func(l *liveness) {
+		outsider, o := l.nodes[2], newOutage()
+		l.core = l.nodes[:2]
+		l.startWork()
+		agent := &user{name: "host-c"}
+		l.must(l.owner.user, "add a host in c", func(ctx context.Context, c *session) error {
+			added, err := c.AddHost(ctx, v1.HostRequest{Name: agent.name, Scope: []string{liveGallery}, Region: outsider.region})
+			agent.token = added.Token
+			return err
+		})
+		for _, m := range l.core {
+			o.breakLink(outsider, m, closedPort)
+		}
+		l.impose(o)
+		for range 6 {
+			<-time.After(20 * time.Second)
+			l.checkWrites(l.core)
+		}
+		l.require(l.try(agent, outsider, func(ctx context.Context, c *session) error {
+			report := v1.AgentReport{Machine: "m", Session: "s"}
+			result, err := c.SyncAgent(ctx, v1.AgentSync{Report: report})
+			return errUnless(err, !result.NoLeader, result)
+		}))
+	})
+}
+
 func runLivenessSeed(t *testing.T, seed uint64) {
 	t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run 'TestLiveness$' ./testing/simulation", seed)
 	withLiveness(t, seed, livenessLayouts, func(l *liveness) {
