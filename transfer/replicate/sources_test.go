@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/internal/steady"
 	"loggia/testing/harness/bubble"
@@ -506,6 +507,40 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 	d := &dispatcher{r: &run{sourceSet: p}}
 	if err := d.checkStuck(); !p.usable(all[0]) || !errors.Is(err, ErrNoSource) {
 		t.Errorf("the first is good: %v; %v", p.usable(all[0]), err)
+	}
+}
+
+// A failure in an earlier run must not keep a source from replacing one that hangs. Sources that are only slow cost one
+// short timeout in all.
+func TestEarlyStallOfNodeRequests(t *testing.T) {
+	const early, slow = defaultStall / earlyStallDivisor, 15 * time.Second
+	for name, c := range map[string]struct{ first, second, want time.Duration }{
+		"the first hangs": {time.Hour, 0, early},
+		"both are slow":   {slow, slow, early + slow},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				w := smallFixture(t, 2<<20)
+				began := time.Now()
+				var answered atomic.Int64
+				after := func(name string, d time.Duration) Source {
+					return failing(newRegionSource(name, w.from, w.to), func(ctx context.Context, _ int) error {
+						err := backoff.Sleep(ctx, d)
+						if err == nil {
+							answered.CompareAndSwap(0, int64(time.Since(began)))
+						}
+						return err
+					})
+				}
+				first, second := after("first", c.first), after("second", c.second)
+				speeds := NewSpeeds()
+				speeds.of(keyOf(second)).failed(began)
+				_, err := runAndCheck(t, w, func(o *Options) { o.Speeds = speeds }, first, second)
+				if got := time.Duration(answered.Load()); err != nil || got != c.want {
+					t.Errorf("the first response came after %v, want %v: %v", got, c.want, err)
+				}
+			})
+		})
 	}
 }
 
