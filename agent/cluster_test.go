@@ -38,6 +38,7 @@ type fakeCluster struct {
 	refusal  error                 // the response to all requests
 	held     bool                  // channels do not resolve, as during a download hold
 	frozen   string                // the address of a node that never responds
+	cutOff   string                // the address of a node that cannot connect to the leader
 	report   v1.AgentReport
 	errors   []string // of all reports
 	requests int
@@ -197,7 +198,9 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			wait(c.changed, time.Duration(request.WaitSeconds)*time.Second)
 		}
 		out = v1.AgentSyncResult{Host: "h", Connection: c.connection, Cursor: c.position.String(), Revoked: c.revoked(),
-			Matches: c.matches, Retry: c.retry, NoLeader: c.noLeader, Offers: c.offers(request), Position: c.position}
+			Matches: c.matches, Retry: c.retry, NoLeader: c.noLeader, CutOff: r.Host == c.cutOff, Offers: c.offers(request), Position: c.position}
+	} else if r.Host == c.cutOff && r.URL.Query().Get("consistency") == "strong" {
+		err = &gallery.Error{Kind: gallery.ErrNoLeader}
 	} else {
 		c.lookups++
 		c.resolvedIn = cmp.Or(r.URL.Query().Get("region"), c.resolvedIn)

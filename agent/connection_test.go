@@ -3,6 +3,7 @@ package agent
 import (
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -64,6 +65,39 @@ func TestLearnedAddressOutlastsTheFilesAndKeepsTheRegion(t *testing.T) {
 				h.t.Errorf("the agent stays at %s", h.polledAt)
 			}
 		})
+	})
+}
+
+func TestAgentLeavesACutOffNodeOnlyForOneThatWorks(t *testing.T) {
+	const secondNode = "127.0.0.1:2"
+	test(t, func(h *host) {
+		expect := func(node, version string) {
+			h.t.Helper()
+			h.change(func() {
+				if h.polledAt != node || h.report.Images[0].Current != version {
+					h.t.Errorf("the agent reports %s at %s, want %s at %s", h.report.Images[0].Current, h.polledAt, version, node)
+				}
+			})
+		}
+		h.change(func() { h.cutOff, h.frozen = firstNode, secondNode })
+		h.start()
+		for minor := range 20 {
+			version := fmt.Sprintf("1.%d.0", minor)
+			h.release(version)
+			h.sleep(7 * time.Second)
+			expect(firstNode, version)
+		}
+		h.change(func() { h.frozen = "" })
+		h.sleep(2 * uplink.ReturnInterval)
+		expect(secondNode, "1.19.0")
+		h.change(func() { h.cutOff = "" })
+		h.sleep(4 * uplink.ReturnInterval)
+		expect(firstNode, "1.19.0")
+
+		h.sleep(time.Second)
+		h.change(func() { h.cutOff = firstNode })
+		h.sleep(3 * time.Second) // the next long poll must not delay the move
+		expect(secondNode, "1.19.0")
 	})
 }
 

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"net/http"
 
 	"loggia/gallery"
@@ -13,7 +12,8 @@ func (n *Node) newFleet() *fleet.Fleet {
 		Self:        n.id.Node,
 		Region:      n.id.Region,
 		State:       n.machine,
-		Raft:        leaderForAgents{n},
+		Raft:        n.progress,
+		CutOff:      n.cutOff,
 		Reads:       n.reads,
 		Intake:      n.intake,
 		Connections: n.polls,
@@ -24,26 +24,10 @@ func (n *Node) newFleet() *fleet.Fleet {
 	})
 }
 
-// leaderForAgents implements fleet.Raft.
-type leaderForAgents struct{ n *Node }
-
-var errCannotReport = errors.New("this node cannot connect to the leader")
-
-// Stalled also fails if entries arrive, but the reports of hosts cannot leave. The hosts would soon count as offline.
-// Without a better node in the region, the agents stay, since other regions may be slow or unreachable for them too.
-func (l leaderForAgents) Stalled() error {
-	leader, known := l.n.raft.Leader()
-	cutOff := known && l.n.reads.Age() >= followerTimeout && !l.n.roster.Reaches(leader) // and so impaired itself
-	if cutOff && l.n.roster.HasUnimpairedNode(string(l.n.id.Region)) {
-		return errCannotReport
-	}
-	return l.n.progress.Stalled()
-}
-
-// Leader reports none while the node is stalled, because agents of all releases then switch to another node.
-func (l leaderForAgents) Leader() (gallery.NodeID, bool) {
-	leader, known := l.n.raft.Leader()
-	return leader, known && l.Stalled() == nil
+// cutOff reports whether the hosts of this node would stay online at a neighbor, but not here.
+func (n *Node) cutOff() bool {
+	leader, known := n.raft.Leader()
+	return known && n.reads.Age() >= followerTimeout && !n.roster.Reaches(leader) && n.roster.HasUnimpairedNode(string(n.id.Region))
 }
 
 // HostCount counts the hosts of all subscriptions.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/data/stores"
 	"loggia/node/health"
@@ -95,6 +96,13 @@ func (r *raftProgress) Stalled() error {
 	}
 	return fmt.Errorf("the node in %s is behind: it has received heartbeats but no entries from the leader for %v",
 		r.n.id.Region, idle.Round(time.Second))
+}
+
+// Leader implements fleet.Raft. A stalled node reports that it has no leader, because agents of all releases then
+// switch to another node.
+func (r *raftProgress) Leader() (gallery.NodeID, bool) {
+	leader, known := r.n.raft.Leader()
+	return leader, known && r.Stalled() == nil
 }
 
 // Problems implements health.Source.

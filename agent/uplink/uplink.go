@@ -60,6 +60,8 @@ type Uplink struct {
 	once   bool
 	short  chan struct{} // held during a request that does not wait, so that the next one finds the connection free
 	idle   chan struct{} // signals that busy has become empty
+	cutOff chan struct{} // signals a response with CutOff
+	moved  chan struct{} // signals that the client has left such a node
 
 	cursor   string
 	busyLeft int // of busyRequests
@@ -77,6 +79,8 @@ func New(cl *client.Client, host Host, once bool) *Uplink {
 		once:   once,
 		short:  make(chan struct{}, 1),
 		idle:   make(chan struct{}, 1),
+		cutOff: make(chan struct{}, 1),
+		moved:  make(chan struct{}, 1),
 		busy:   map[string]bool{},
 	}
 }
@@ -137,6 +141,7 @@ func (u *Uplink) Run(ctx context.Context, err error) {
 	var returning sync.WaitGroup
 	defer returning.Wait()
 	returning.Go(func() { u.returnToPreferred(ctx) })
+	returning.Go(func() { u.leaveCutOffNodes(ctx) })
 
 	retry := backoff.New(retryPolicy, nil)
 	longWait := pollWait
@@ -216,6 +221,8 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 			select {
 			case <-outdated:
 				cancel()
+			case <-u.moved:
+				cancel()
 			case <-poll.Done():
 			}
 		}()
@@ -225,6 +232,9 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 	got, err := u.roundTrip(poll, request)
 	switch {
 	case err == nil:
+		if got.CutOff && address == u.client.Address() {
+			signal(u.cutOff)
+		}
 		changed := got.Cursor != u.cursor
 		if changed {
 			u.cursor = got.Cursor
@@ -274,6 +284,36 @@ func (u *Uplink) returnToPreferred(ctx context.Context) {
 		attempt, cancel := context.WithTimeout(u.Deferrable(ctx), ReturnInterval)
 		u.client.ReturnToPreferred(attempt)
 		cancel()
+	}
+}
+
+// leaveCutOffNodes looks for a better node while the polls go on, since the host may be unable to reach any other.
+func (u *Uplink) leaveCutOffNodes(ctx context.Context) {
+	for {
+		select {
+		case <-u.cutOff:
+		case <-ctx.Done():
+			return
+		}
+		if !u.lastResponse().CutOff {
+			continue
+		}
+		attempt, cancel := context.WithTimeout(u.Deferrable(ctx), ReturnInterval)
+		if u.client.LeaveNode(attempt) {
+			signal(u.moved)
+			select {
+			case <-u.cutOff: // from the node that the client has left
+			default:
+			}
+		}
+		cancel()
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 

@@ -103,14 +103,29 @@ func (c *Client) AwayFrom() string {
 // first whose node can reach a leader, if there is one. It does not block other calls.
 func (c *Client) ReturnToPreferred(ctx context.Context) {
 	start := c.current.Load()
-	for i := range start % int64(c.Nodes()) {
+	c.switchToWorking(ctx, start, start%int64(c.Nodes()))
+}
+
+// LeaveNode tries all other addresses in order, and switches to the first whose node can reach a leader. It reports
+// whether there was one. It does not block other calls.
+func (c *Client) LeaveNode(ctx context.Context) bool {
+	return c.switchToWorking(ctx, c.current.Load(), int64(c.Nodes()))
+}
+
+// switchToWorking tries the first n addresses, except the one at start.
+func (c *Client) switchToWorking(ctx context.Context, start, n int64) bool {
+	for i := range n {
+		if i == start%int64(c.Nodes()) {
+			continue
+		}
 		k := call{method: get, path: "/v1/acl/me", query: url.Values{"consistency": {"strong"}}, out: &v1.Identity{}}
 		resp, _, err := c.try(ctx, c.base(i), k)
 		if err == nil && c.checkResponse(ctx, c.base(i), k, resp) == nil {
 			c.prefer(start, i)
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // Learn gives the client the addresses and CAs that a cluster has reported, in place of those from an earlier call.

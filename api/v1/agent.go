@@ -34,6 +34,9 @@ type AgentSyncResult struct {
 	Duplicate bool   `json:"duplicate,omitempty"` // another agent uses the credential too
 	// NoLeader is set if the node knows no leader, so that it may lack a release and cannot pass the report on.
 	NoLeader bool `json:"noLeader,omitempty"`
+	// CutOff is set if the node hears from the leader but cannot connect to it, so that it cannot pass the report on,
+	// while another node of its region is healthy. The agent should switch if it can reach a better node.
+	CutOff bool `json:"cutOff,omitempty"`
 	// Pending tells an agent that runs once that the cluster state does not show its report yet.
 	Pending bool `json:"pending,omitempty"`
 	// Connection is set if the report has one.

@@ -28,6 +28,7 @@ type Options struct {
 	State       raftclient.State
 	Reporter    raftclient.Reporter
 	Raft        Raft
+	CutOff      func() bool // see v1.AgentSyncResult.CutOff
 	Peers       Peers
 	Reads       Reads
 	Intake      *admission.Intake
@@ -39,8 +40,7 @@ type Options struct {
 // Raft tells which node leads.
 type Raft interface {
 	Leader() (gallery.NodeID, bool)
-	// Stalled fails while the cluster has a leader whose entries do not reach this node, or to which this node cannot
-	// connect. Leader then returns false.
+	// Stalled fails while the cluster has a leader whose entries do not reach this node. Leader then returns false.
 	Stalled() error
 }
 

@@ -70,7 +70,7 @@ func (c *cluster) newNode(id gallery.NodeID) *testNode {
 	n := &testNode{cluster: c}
 	n.Fleet = New(Options{Self: id, Region: "a", State: n, Reporter: c, Raft: n, Peers: n, Clock: steady.System{},
 		Reads: n, Intake: admission.NewIntake(1), Connections: longpoll.NewPool(nil, nil, nil),
-		Log: slog.New(slog.DiscardHandler)})
+		CutOff: func() bool { return false }, Log: slog.New(slog.DiscardHandler)})
 	n.stop = c.Start(n.Run)
 	return n
 }

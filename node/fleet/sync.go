@@ -216,6 +216,7 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 		Cursor:    cursor,
 		Revoked:   revoked,
 		NoLeader:  !hasLeader,
+		CutOff:    hasLeader && f.o.CutOff(),
 		Duplicate: status != nil && status.Agent.Duplicate,
 		Matches:   matches,
 		Retry:     host.Retry,

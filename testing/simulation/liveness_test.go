@@ -64,6 +64,9 @@ func TestLivenessWithALateHandover(t *testing.T) { runLivenessSeed(t, 3526858408
 // In this seed, the node of the home region begins to compute digests just before it notices that its store is frozen.
 func TestLivenessWithFrozenDigests(t *testing.T) { runLivenessSeed(t, 151087663) }
 
+// In this seed, one source node has a frozen store, and the other has failed in an earlier outage.
+func TestLivenessWithAFrozenSource(t *testing.T) { runLivenessSeed(t, 560993688) }
+
 // A node of b receives entries, but cannot connect to any other. Its agent must move before the host counts as offline.
 func TestLivenessWithUndeliverableReports(t *testing.T) {
 	for blocked := range 2 {
@@ -112,7 +115,7 @@ func TestLivenessWithUndeliverableReportsAndNoNeighbor(t *testing.T) {
 		l.require(l.try(agent, outsider, func(ctx context.Context, c *session) error {
 			report := v1.AgentReport{Machine: "m", Session: "s"}
 			result, err := c.SyncAgent(ctx, v1.AgentSync{Report: report})
-			return errUnless(err, !result.NoLeader, result)
+			return errUnless(err, !result.NoLeader && !result.CutOff, result)
 		}))
 	})
 }
