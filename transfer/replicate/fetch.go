@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"loggia/internal/backoff"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
@@ -20,7 +21,10 @@ const defaultStall = time.Minute
 // minSilence is how long a canceled request must have waited to mark its source as silent. It then ranks last.
 const minSilence = time.Second
 
-var errStalled = errors.New("source stalled")
+var (
+	errStalled = errors.New("source stalled")
+	errOutrun  = fmt.Errorf("%w while another one responded", errStalled)
+)
 
 // delivery describes how to process the frames of one response.
 type delivery struct {
@@ -30,6 +34,7 @@ type delivery struct {
 	fetch fetchFunc                        // replaces the source's Fetch if not nil
 	each  func(ref chunk.Ref, data []byte) // called with each verified chunk, if not nil
 	stall time.Duration                    // replaces Options.Stall if not 0
+	rival Source                           // if not nil, a silent request fails early once this source has responded
 	extra bool                             // the request is beyond inflight.SharedMax, and may use spare memory
 }
 
@@ -62,6 +67,17 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 	receiving := watched
 	if d.extra {
 		receiving = buffer.WithExtra(watched)
+	}
+	if d.rival != nil {
+		var probe sync.WaitGroup
+		defer func() { cancel(nil); probe.Wait() }()
+		probe.Go(func() {
+			early := stall / earlyStallDivisor
+			silent := func() bool { return received.Load() == 0 }
+			if backoff.Sleep(watched, early) == nil && silent() && responds(watched, d.rival, ids[0], early) && silent() {
+				cancel(errOutrun)
+			}
+		})
 	}
 
 	_, failed = d.fetch(receiving, ids, func(frames []Arrived) error {
@@ -100,12 +116,26 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 	case errors.Is(context.Cause(watched), errStalled):
 		measured.TimedOut()
 		return fmt.Errorf("%w for %s", errStalled, stall), nil
+	case errors.Is(context.Cause(watched), errOutrun):
+		measured.TimedOut()
+		return errOutrun, nil
 	case targetErr.Load() != nil:
 		return failed, *targetErr.Load()
 	case errors.As(failed, new(*Busy)):
 		measured.Overloaded()
 	}
 	return failed, nil
+}
+
+// responds reports whether s sends a frame for a chunk within the timeout. It discards the frame.
+func responds(ctx context.Context, s Source, id chunk.ID, timeout time.Duration) (sent bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_, _ = s.Fetch(ctx, []chunk.ID{id}, func([]Arrived) error {
+		sent = true
+		return nil
+	})
+	return sent
 }
 
 // stallTimer cancels a request whose source sends nothing for too long. It is paused while the target stores frames, so

@@ -99,11 +99,17 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	lacks := map[*sourceState]bool{}
 	for len(left) > 0 {
 		var delay time.Duration // until the next attempt; 0: no source is worth retrying
-		for _, s := range n.r.sourceSet.byResponseTime(int64(len(left)) * usualNode) {
-			if len(left) == 0 || lacks[s] {
-				continue
+		sources := n.r.sourceSet.byResponseTime(int64(len(left)) * usualNode)
+		sources = slices.DeleteFunc(sources, func(s *sourceState) bool { return lacks[s] })
+		for i, s := range sources {
+			if len(left) == 0 {
+				break
 			}
-			retryDelay, err := n.fetchFromSource(ctx, s, want, left)
+			var next *sourceState
+			if i+1 < len(sources) {
+				next = sources[i+1]
+			}
+			retryDelay, err := n.fetchFromSource(ctx, s, next, want, left)
 			if err != nil {
 				return err
 			}
@@ -127,8 +133,8 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 }
 
 // fetchFromSource requests the nodes in left from s, and removes those that arrive. It returns the delay before a
-// retry, or 0 if s has sent all that it has or is no longer usable.
-func (n *nodes) fetchFromSource(ctx context.Context, s *sourceState, want []chunk.ID, left missingNodes) (time.Duration, error) {
+// retry, or 0 if s has sent all that it has or is no longer usable. next is the source to try after s, or nil.
+func (n *nodes) fetchFromSource(ctx context.Context, s, next *sourceState, want []chunk.ID, left missingNodes) (time.Duration, error) {
 	var ids []chunk.ID
 	for _, id := range want {
 		if left[id] {
@@ -149,6 +155,8 @@ func (n *nodes) fetchFromSource(ctx context.Context, s *sourceState, want []chun
 		d.stall = minPeerTimeout // give up on a peer early, since a complete source also has the nodes
 	} else if r.sourceSet.hasAlternative(s) {
 		d.stall = r.o.Stall() / earlyStallDivisor
+	} else if next != nil {
+		d.rival = next
 	}
 	failed, err := r.fetchFrom(ctx, s, ids, limit, d)
 

@@ -510,34 +510,31 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 	}
 }
 
-// A failure in an earlier run must not keep a source from replacing one that hangs. Sources that are only slow cost one
-// short timeout in all.
-func TestEarlyStallOfNodeRequests(t *testing.T) {
+// A source that failed in an earlier run replaces a silent one, but only once it has responded.
+func TestSilentSourceIsLeftForOneThatResponds(t *testing.T) {
 	const early, slow = defaultStall / earlyStallDivisor, 15 * time.Second
 	for name, c := range map[string]struct{ first, second, want time.Duration }{
-		"the first hangs": {time.Hour, 0, early},
-		"both are slow":   {slow, slow, early + slow},
+		"the first hangs":  {time.Hour, 0, early},
+		"the second hangs": {slow, time.Hour, slow},
+		"both are slow":    {3 * slow, slow, 3 * slow},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				w := smallFixture(t, 2<<20)
-				began := time.Now()
-				var answered atomic.Int64
 				after := func(name string, d time.Duration) Source {
-					return failing(newRegionSource(name, w.from, w.to), func(ctx context.Context, _ int) error {
-						err := backoff.Sleep(ctx, d)
-						if err == nil {
-							answered.CompareAndSwap(0, int64(time.Since(began)))
-						}
-						return err
-					})
+					return failing(newRegionSource(name, w.from, w.to), func(ctx context.Context, _ int) error { return backoff.Sleep(ctx, d) })
 				}
-				first, second := after("first", c.first), after("second", c.second)
-				speeds := NewSpeeds()
-				speeds.of(keyOf(second)).failed(began)
-				_, err := runAndCheck(t, w, func(o *Options) { o.Speeds = speeds }, first, second)
-				if got := time.Duration(answered.Load()); err != nil || got != c.want {
-					t.Errorf("the first response came after %v, want %v: %v", got, c.want, err)
+				o := optionsFor(t, w.to, w.v2, &progressChecker{t: t}, after("first", c.first), after("second", c.second))
+				o.Speeds, o.Stall = NewSpeeds(), func() time.Duration { return defaultStall }
+				v := w.to.View()
+				out := w.to.Writer(v)
+				defer out.Close()
+				r := newRun(NewTarget(v, out), o)
+				r.decodeBuffer <- make([]byte, decodeBufferSize)
+				began := time.Now()
+				r.sourceSet.refresh(o.Sources)[1].speed.failed(began)
+				if _, err := newNodes(r).Node(t.Context(), w.v2.Root); err != nil || time.Since(began) != c.want {
+					t.Errorf("the root arrived after %v, want %v: %v", time.Since(began), c.want, err)
 				}
 			})
 		})

@@ -153,11 +153,11 @@ func (p *sourceSet) complete() (out []*sourceState) {
 	return out
 }
 
-// hasAlternative reports whether s has no recent failure, and another complete source is not failing in this run. A
-// source that is only slow therefore gets its full timeout at the second attempt.
+// hasAlternative reports whether s and another complete source both have no recent failure. A source that is only slow
+// therefore gets its full timeout at the second attempt.
 func (p *sourceSet) hasAlternative(s *sourceState) bool {
-	alternative := func(o *sourceState) bool { return o != s && p.failureCount(o) == 0 }
-	return !s.speed.hasRecentFailure(p.now()) && slices.ContainsFunc(p.complete(), alternative)
+	sound := func(o *sourceState) bool { return !o.speed.hasRecentFailure(p.now()) }
+	return sound(s) && slices.ContainsFunc(p.complete(), func(o *sourceState) bool { return o != s && sound(o) })
 }
 
 // failureCount returns the source's consecutive failures. Read it before a request and pass it to failed, so that

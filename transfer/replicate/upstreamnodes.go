@@ -22,7 +22,7 @@ func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left missingN
 	for polls := 0; len(left) > 0 && r.relayed.Load(); polls++ {
 		if s := n.nextUpstream(); s != nil {
 			before := len(left)
-			if _, err := n.fetchFromSource(ctx, s, want, left); err != nil {
+			if _, err := n.fetchFromSource(ctx, s, nil, want, left); err != nil {
 				return err
 			}
 			if len(left) == 0 {
