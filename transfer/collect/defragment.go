@@ -67,6 +67,7 @@ type defragmenter struct {
 	due    int64         // the part of the allowance that is left to compaction
 	walked Cursor        // the chunks of the earlier extents
 	asked  bool          // Run.spare is set
+	marked bool          // marks were added since the assignment
 }
 
 // defragment only counts the scattered bytes unless Options.Compact is set.
@@ -82,10 +83,13 @@ func (r *Run) defragment(ctx context.Context) (err error) {
 			return fmt.Errorf("%s: %w", disk.Name, err)
 		}
 	}
-	if len(r.vacated) == 0 {
-		return nil
+	switch {
+	case len(r.vacated) > 0:
+		return d.finish()
+	case d.marked:
+		return r.assign(ctx)
 	}
-	return d.finish()
+	return nil
 }
 
 // disk handles the subtrees that no earlier disk has.
@@ -203,6 +207,9 @@ func (d *defragmenter) locate(v *repository.View, ids []chunk.ID) ([]located, er
 
 // preferredCopies drops the chunks that an earlier extent has under another record. It locates the others in the packs
 // that have their preferred marked copies, so that copies which are garbage neither cause a rewrite nor postpone one.
+//
+// It also marks a preferred copy that a collection has made. A lookup can reach the old copy through its neighbors, and every
+// run would then delete the new one and write it again.
 func (d *defragmenter) preferredCopies(chunks []located) ([]located, error) {
 	var ids []chunk.ID
 	packs := map[index.Pack]bool{}
@@ -211,7 +218,7 @@ func (d *defragmenter) preferredCopies(chunks []located) ([]located, error) {
 		own := true
 		err := d.view.Positions(c.id, func(at index.Position, p index.Pack) {
 			own = own && (at == c.at || !d.taken.Has(at))
-			if d.marks.live.Has(at) {
+			if d.marks.live.Has(at) || d.first.Leases[p.Epoch] && !d.damaged(p) {
 				best = d.better(best, record{at, p})
 			}
 		})
@@ -221,6 +228,9 @@ func (d *defragmenter) preferredCopies(chunks []located) ([]located, error) {
 		if own {
 			ids = append(ids, c.id)
 			packs[best.pack] = true
+			if best.pack != (index.Pack{}) && d.marks.live.Add(best.at) {
+				d.marked = true
+			}
 		}
 	}
 	return d.locate(d.view.Without(func(p index.Pack) bool { return !packs[p] }), ids)

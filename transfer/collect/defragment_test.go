@@ -116,23 +116,35 @@ func (g *harness) wantRest() {
 	}
 }
 
-// collectChunks runs a collection, and returns the chunks that it has written.
-func (g *harness) collectChunks() (r collect.Report, written []chunk.ID) {
+// collectChunks runs a collection, and returns the chunks that it has defragmented. Those are all that it writes before it compacts.
+func (g *harness) collectChunks() (r collect.Report, moved []chunk.ID) {
 	g.t.Helper()
-	before := g.Epoch
-	r = g.mustCollect()
-	g.must(g.View().Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
-		if p.Epoch <= before || p.Kind != pack.Data {
-			return nil
-		}
-		for _, f := range dir.Frames {
-			for _, ref := range f.Chunks {
-				written = append(written, ref.ID)
+	defragmenting := false
+	g.progress = func(w *repository.Writer, p collect.Progress) {
+		switch p.Phase {
+		case collect.Defragmenting:
+			defragmenting = true
+		case collect.Compacting, collect.Listing:
+			if !defragmenting {
+				return
 			}
+			defragmenting = false
+			g.must(w.Packs(g.t.Context(), func(_ index.Pack, dir *pack.Directory) error {
+				for _, f := range dir.Frames {
+					for _, ref := range f.Chunks {
+						moved = append(moved, ref.ID)
+					}
+				}
+				return nil
+			}))
 		}
-		return nil
-	}))
-	return r, written
+	}
+	r = g.mustCollect()
+	g.progress = nil
+	if (r.Defragmented > 0) != (len(moved) > 0) {
+		g.t.Fatalf("%d chunks were seen to move: %+v", len(moved), r)
+	}
+	return r, moved
 }
 
 func TestDefragmentationPutsTheCurrentDiskInOrder(t *testing.T) {
@@ -226,8 +238,8 @@ func TestDefragmentationComesToRest(t *testing.T) {
 			if first.Defragmented > 0 {
 				rewrites++
 			}
-			// A run rewrites segments, which can put another copy of a chunk first. That can make a postponed rewrite
-			// small enough for the second run, which must leave the chunks of the first alone.
+			// The second run may make a postponed rewrite, since the first can put another copy of a chunk first, or add
+			// scatter by compaction. It must leave alone what the first has defragmented.
 			second, again := g.collectChunks()
 			if second.Defragmented > 0 {
 				late++
@@ -275,6 +287,40 @@ func TestOldCopiesCauseNoFurtherRewrite(t *testing.T) {
 	g.wantRest()
 	if changes := g.packChanges(newest); changes > 4 {
 		t.Errorf("%d changes of pack: the new copies were dropped", changes)
+	}
+	g.checkModels()
+}
+
+// The second disk's few old chunks each follow a chunk of the first disk, so a lookup reaches their old copies.
+func TestCopiesThatNoLookupReachesAreNotWrittenAgain(t *testing.T) {
+	g := newHarness(t, servetest.Memory())
+	old := servetest.NewModel(1, 1024)
+	g.model("old", old, true)
+	first, second := slices.Clone(old), servetest.NewModel(2, 500)
+	for n := range 20 {
+		at := n*3*servetest.ModelFrame + 1
+		first[at] = g.rnd.Uint64()
+		second = slices.Insert(second, n*25, old[at-1:at+1]...)
+	}
+	g.model("first", first, true)
+	g.model("second", second, true)
+	g.space, g.current = unlimited, []string{"first", "second"}
+	if _, moved := g.collectChunks(); len(moved) != 20 {
+		t.Fatalf("%d chunks have moved", len(moved))
+	}
+	g.wantRest()
+	g.checkModels()
+
+	for _, name := range []string{"old", "second"} {
+		g.remove(name)
+	}
+	g.current, g.purge = []string{"first"}, true
+	g.mustCollect()
+	records := g.records()
+	for _, ref := range second.Refs() {
+		if records[ref.ID] > 0 && !slices.Contains(first.Refs(), ref) {
+			t.Fatalf("chunk %s has outlived its disks", ref.ID.Short())
+		}
 	}
 	g.checkModels()
 }

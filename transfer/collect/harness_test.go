@@ -45,6 +45,8 @@ type harness struct {
 	lastBuild    uint64   // the epoch of an aged disk's publish
 	uncompressed bool     // the frames that a run creates
 
+	progress func(*repository.Writer, collect.Progress) // may be nil
+
 	condemned struct {
 		collect.Condemned
 		claim uint64
@@ -111,6 +113,9 @@ func (g *harness) begin() (*collect.Run, *repository.Writer) {
 	r, err := collect.New(collect.Options{Repository: g.Repo, Writer: w, TempDir: g.t.TempDir(), Encoder: encoder, Compact: g.compact, Accept: g.accept, Purge: g.purge, MostDead: g.most,
 		Defragment: g.space, Growth: g.growth, Resume: g.resume, Reached: func(context.Context) (uint64, error) { return g.Epoch, nil }})
 	g.must(err)
+	if g.progress != nil {
+		r.Progress = func(p collect.Progress) { g.progress(w, p) }
+	}
 	return r, w
 }
 
