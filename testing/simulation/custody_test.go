@@ -200,6 +200,35 @@ func TestRestoreFindsAnUnknownRepository(t *testing.T) {
 	})
 }
 
+// Region c had no repository at the time of the backup. A transfer into it has left packs, but no version record.
+func TestRestoreFreesAnUnknownRepository(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newRot(t, 1)
+		s.prepare()
+		s.homeOnly = true
+		e := s.publishOnlyIn("a", servetest.Solid(s.r, 256<<10))
+		s.publishOnlyIn("a", servetest.Solid(s.r, 128<<10))
+		backup := s.backUp()
+		s.setRegions(e, "a", "c")
+		for _, store := range s.o.stores {
+			s.require(store.Store.List(t.Context(), "", "", func(i blobstore.Info) error {
+				if kindOf(i.Key) != "v" || store.name[0] != 'c' {
+					return nil
+				}
+				return store.Store.Delete(t.Context(), i.Key)
+			}))
+		}
+		s.restore(backup)
+		<-time.After(10 * time.Second)
+		s.o.locked(func() { delete(s.o.needs, e.name) })
+		s.versions = s.versions[1:]
+		s.require(s.try("a", "delete "+e.name, func(ctx context.Context, cl *client.Client) error {
+			return cl.DeleteVersion(ctx, "g", "i", e.name, client.Precondition{})
+		}))
+		s.settle()
+	})
+}
+
 func (s *rot) drainFully(from, to string) {
 	s.must("drain "+from+" to "+to, func(ctx context.Context, cl *client.Client) error {
 		left, err := cl.DrainRegion(ctx, from, to)
