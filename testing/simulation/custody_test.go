@@ -229,6 +229,28 @@ func TestRestoreFreesAnUnknownRepository(t *testing.T) {
 	})
 }
 
+// Region c had no repository at the time of the backup, and has the only copy of a later version.
+func TestRestoreLeavesALaterVersionInAnUnknownRepository(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newRot(t, 1)
+		s.prepare()
+		s.homeOnly = true
+		s.publishOnlyIn("a", servetest.Solid(s.r, 128<<10))
+		backup := s.backUp()
+		s.publishOnlyIn("c", servetest.Solid(s.r, 256<<10)) // the oracle fails the test if its packs are deleted
+		s.restore(backup)
+		<-time.After(collectTime)
+		s.must("accept unexplained garbage", func(ctx context.Context, cl *client.Client) error {
+			_, err := cl.Collect(ctx, v1.CollectRequest{Region: "c", Accept: true})
+			if errors.Is(err, gallery.ErrNotFound) {
+				return nil
+			}
+			return err
+		})
+		<-time.After(2 * collectTime)
+	})
+}
+
 func (s *rot) drainFully(from, to string) {
 	s.must("drain "+from+" to "+to, func(ctx context.Context, cl *client.Client) error {
 		left, err := cl.DrainRegion(ctx, from, to)
