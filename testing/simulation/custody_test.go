@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -49,6 +51,7 @@ func (s *rot) backUp() (backup []byte) {
 // restore loses all nodes and follows the runbook. Garbage collection then runs at once, with --accept-unexplained.
 func (s *rot) restore(backup []byte) {
 	s.note("FAULT: all nodes are lost")
+	s.restored = true
 	for _, m := range s.nodes {
 		s.kill(m)
 		s.require(os.RemoveAll(m.conf.Data))
@@ -81,6 +84,18 @@ func (s *rot) restore(backup []byte) {
 			return err
 		})
 	}
+}
+
+// knownRepositories returns the repositories of the cluster state, named as the oracle does.
+func (s *rot) knownRepositories() (map[string]bool, error) {
+	known := map[string]bool{}
+	return known, s.try("a", "", func(ctx context.Context, cl *client.Client) error {
+		all, err := cl.Collections(ctx, "", "")
+		for _, c := range all.Value {
+			known[fmt.Sprintf("%s/%s/%d", c.Region, c.Store, c.Slot)] = true
+		}
+		return err
+	})
 }
 
 // dismissLaterChanges lets garbage collection continue in a store that got a version after the backup, if the restored
@@ -201,7 +216,8 @@ func TestRestoreFindsAnUnknownRepository(t *testing.T) {
 }
 
 // Region c had no repository at the time of the backup. A transfer into it has left packs, but no version record.
-func TestRestoreFreesAnUnknownRepository(t *testing.T) {
+// They stay until the repository is used again.
+func TestUnknownRepositoryIsCollectedOnceItIsUsed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
@@ -225,7 +241,26 @@ func TestRestoreFreesAnUnknownRepository(t *testing.T) {
 		s.require(s.try("a", "delete "+e.name, func(ctx context.Context, cl *client.Client) error {
 			return cl.DeleteVersion(ctx, "g", "i", e.name, client.Precondition{})
 		}))
-		s.settle()
+		main := s.o.stores[slices.IndexFunc(s.o.stores, func(store *silentStore) bool { return store.name == "c/main" })]
+		var leftovers []string
+		s.o.locked(func() { leftovers = slices.Collect(maps.Keys(main.packs)) })
+		stored := func() (n int) {
+			s.o.locked(func() {
+				for _, key := range leftovers {
+					if main.stored(key) != nil {
+						n++
+					}
+				}
+			})
+			return n
+		}
+		if s.settle(); len(leftovers) == 0 || stored() != len(leftovers) {
+			t.Fatalf("%d of %d packs are left in the unknown repository", stored(), len(leftovers))
+		}
+		s.setRegions(s.versions[0], "a", "c")
+		if s.settle(); stored() > 0 {
+			t.Errorf("%d packs are left after the repository was used", stored())
+		}
 	})
 }
 

@@ -101,6 +101,7 @@ type rot struct {
 
 	unfinished   []string // uploads, which keep their data for a day
 	indexDamaged bool
+	restored     bool
 	damagedRuns  int
 }
 
@@ -592,10 +593,18 @@ func (s *rot) whole() error {
 }
 
 // tidy returns nil if every pack is intact and has a chunk that a version needs. Otherwise it asks for a purge.
+// After a restore, it excepts the repositories that the cluster does not know, which garbage collection leaves alone.
 func (s *rot) tidy() (err error) {
+	known, err := s.knownRepositories()
+	if err != nil {
+		return err
+	}
 	s.o.locked(func() {
 		for _, store := range s.o.stores {
 			for key := range store.packs {
+				if s.restored && !known[store.repositoryOf(key)] {
+					continue
+				}
 				needed, sound := false, true
 				store.eachCopy(key, func(id chunk.ID, intact bool) {
 					sound = sound && intact

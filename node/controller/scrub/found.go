@@ -71,8 +71,8 @@ func (j *job) keepUnknownCopies(ctx context.Context, claim uint64) error {
 	return nil
 }
 
-// searchStores has the repositories reindexed that the state does not know, but that have copies of its disks or only
-// garbage. It searches each store once, and reports whether all that this node serves are done.
+// searchStores has the repositories reindexed that the state does not know, but that have copies of its disks. It
+// searches each store once, and reports whether all that this node serves are done.
 func (a *adopter) searchStores(ctx context.Context, v *state.View) (done bool) {
 	done = true
 	for _, store := range v.Stores(a.o.Region) {
@@ -113,8 +113,7 @@ func (a *adopter) searchStore(ctx context.Context, v *state.View, store gallery.
 	return nil
 }
 
-// announce adds an unknown repository to the state as one that needs reindexing, if it has copies of known disks or no
-// complete disk at all. Any other may have the only copy of a later version, so garbage collection must not reach it.
+// announce adds a repository to the state as one that needs reindexing, if it is unknown and has copies of known disks.
 func (a *adopter) announce(ctx context.Context, k gallery.RepositoryKey) error {
 	v := a.o.State.View()
 	if slices.Contains(v.RepositoryKeys(k.Store), k) {
@@ -124,12 +123,8 @@ func (a *adopter) announce(ctx context.Context, k gallery.RepositoryKey) error {
 	if err != nil {
 		return err
 	}
-	records := 0
-	disks, err := unknownCopies(ctx, v, k, repo, func(string) (skip bool) {
-		records++
-		return false
-	})
-	if err == nil && (len(disks) > 0 || records == 0) {
+	disks, err := unknownCopies(ctx, v, k, repo, nil)
+	if err == nil && len(disks) > 0 {
 		_, err = a.o.Reports.Report(ctx, &command.RepositoryDoubt{Repository: k})
 	}
 	return err
