@@ -198,7 +198,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	}
 
 	if err == nil {
-		err = t.markAndRepair(ctx)
+		err = t.markAndRepair(ctx, resupplied)
 	}
 	if ctx.Err() != nil || errors.Is(err, errYield) || transient(err) {
 		return t.interrupt(err)
@@ -206,8 +206,9 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	return t.end(ctx, err)
 }
 
-// markAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs.
-func (t *pass) markAndRepair(ctx context.Context) error {
+// markAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs. readInFull
+// has the disks that were resupplied when the pass began.
+func (t *pass) markAndRepair(ctx context.Context, readInFull map[gallery.DiskID]bool) error {
 	if t.broken {
 		t.shown.Set(repairing, 0, 0)
 		known := t.report(nil)
@@ -224,10 +225,12 @@ func (t *pass) markAndRepair(ctx context.Context) error {
 			return err
 		}
 	}
-	treesRestored := t.counts.Unindexed > 0 && t.repaired > 0
-	if treesRestored && len(t.resupplied()) > 0 { // the next pass reads the packs below them
-		t.more = true
-		t.incomplete = true
+	treesRestored := t.counts.Unindexed > 0 && t.repaired > 0 // the pass has not read the packs below them
+	for disk := range t.resupplied() {
+		if treesRestored || !readInFull[disk] && t.repaired > 0 { // the next pass reads the disk
+			t.more = true
+			t.incomplete = true
+		}
 	}
 	return t.clearRepaired(ctx, t.claim)
 }

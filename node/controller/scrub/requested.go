@@ -5,8 +5,10 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
+	"loggia/api/azure/armid"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
@@ -32,7 +34,8 @@ func (j *job) queueRepair(ctx context.Context) error {
 }
 
 // resupplied returns the damaged disks whose content has been uploaded again. A repair reads them in full, so that they
-// have no unknown damage left when the publisher is told that they are cured.
+// have no unknown damage left when the publisher is told that they are cured. An open upload for a disk's version counts
+// too, because a repair can use its packs.
 func (j *job) resupplied() map[gallery.DiskID]bool {
 	v := j.o.State.View()
 	flagged := j.flagged()
@@ -45,6 +48,13 @@ func (j *job) resupplied() map[gallery.DiskID]bool {
 		if d := v.Disk(u.Disk); d != nil && d.Domain == j.key.Domain {
 			uploaded[d.Root] = append(uploaded[d.Root], d)
 		}
+		if u.State == gallery.UploadOpen && u.Repository() == j.key {
+			for _, h := range flagged {
+				if h.Disk.Size == u.Size && slices.ContainsFunc(v.VersionsOfDisk(h.Disk.ID), targetOf(u)) {
+					disks[h.Disk.ID] = true
+				}
+			}
+		}
 	}
 	for _, h := range flagged {
 		if slices.ContainsFunc(uploaded[h.Disk.Root], func(d *gallery.Disk) bool { return d.Created.After(h.Disk.Created) }) {
@@ -52,6 +62,14 @@ func (j *job) resupplied() map[gallery.DiskID]bool {
 		}
 	}
 	return disks
+}
+
+// targetOf returns a test of whether an upload's target has the names of a version.
+func targetOf(u *gallery.Upload) func(*gallery.ImageVersion) bool {
+	id, _ := armid.ParseID(u.Target) // an upload need not have a target
+	return func(v *gallery.ImageVersion) bool {
+		return slices.EqualFunc(id.Names(), []string{string(v.Ref.Gallery), string(v.Ref.Image), v.Ref.Version.String()}, strings.EqualFold)
+	}
 }
 
 // repairDue returns when a repository with damage is scrubbed next.
