@@ -180,7 +180,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	t.cancel = cancel
 	suspects, partial := t.o.State.View().Repository(k).Suspects()
 	t.part = &scrub.Part{From: t.from, To: t.to, Again: suspects, Reached: func(at uint64) error { return t.advance(inner, at) }}
-	resupplied := t.resupplied()
+	resupplied := t.resupplied(t.before.More && t.before.Repaired > 0) // see markAndRepair
 	for _, h := range t.flagged() {
 		if partial || resupplied[h.Disk.ID] { // the state may not list all of the damage
 			t.part.Full = append(t.part.Full, collect.Disk{Name: h.Replica.Key.String(), Root: h.Disk.Root, Table: h.Disk.Table})
@@ -198,7 +198,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	}
 
 	if err == nil {
-		err = t.markAndRepair(ctx, resupplied)
+		err = t.markAndRepair(ctx)
 	}
 	if ctx.Err() != nil || errors.Is(err, errYield) || transient(err) {
 		return t.interrupt(err)
@@ -206,9 +206,8 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	return t.end(ctx, err)
 }
 
-// markAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs. readInFull
-// has the disks that were resupplied when the pass began.
-func (t *pass) markAndRepair(ctx context.Context, readInFull map[gallery.DiskID]bool) error {
+// markAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs.
+func (t *pass) markAndRepair(ctx context.Context) error {
 	if t.broken {
 		t.shown.Set(repairing, 0, 0)
 		known := t.report(nil)
@@ -225,12 +224,10 @@ func (t *pass) markAndRepair(ctx context.Context, readInFull map[gallery.DiskID]
 			return err
 		}
 	}
-	treesRestored := t.counts.Unindexed > 0 && t.repaired > 0 // the pass has not read the packs below them
-	for disk := range t.resupplied() {
-		if treesRestored || !readInFull[disk] && t.repaired > 0 { // the next pass reads the disk
-			t.more = true
-			t.incomplete = true
-		}
+	treesRestored := t.counts.Unindexed > 0 && t.repaired > 0
+	if treesRestored && len(t.resupplied(treesRestored)) > 0 { // the next pass reads the packs below them
+		t.more = true
+		t.incomplete = true
 	}
 	return t.clearRepaired(ctx, t.claim)
 }

@@ -34,9 +34,9 @@ func (j *job) queueRepair(ctx context.Context) error {
 }
 
 // resupplied returns the damaged disks whose content has been uploaded again. A repair reads them in full, so that they
-// have no unknown damage left when the publisher is told that they are cured. An open upload for a disk's version counts
-// too, because a repair can use its packs.
-func (j *job) resupplied() map[gallery.DiskID]bool {
+// have no unknown damage left when the publisher is told that they are cured. With treesRestored, an open upload for a
+// disk's version counts too, because the trees may have come from its packs.
+func (j *job) resupplied(treesRestored bool) map[gallery.DiskID]bool {
 	v := j.o.State.View()
 	flagged := j.flagged()
 	disks := map[gallery.DiskID]bool{}
@@ -48,7 +48,7 @@ func (j *job) resupplied() map[gallery.DiskID]bool {
 		if d := v.Disk(u.Disk); d != nil && d.Domain == j.key.Domain {
 			uploaded[d.Root] = append(uploaded[d.Root], d)
 		}
-		if u.State == gallery.UploadOpen && u.Repository() == j.key {
+		if treesRestored && u.State == gallery.UploadOpen && u.Repository() == j.key {
 			for _, h := range flagged {
 				if h.Disk.Size == u.Size && slices.ContainsFunc(v.VersionsOfDisk(h.Disk.ID), targetOf(u)) {
 					disks[h.Disk.ID] = true

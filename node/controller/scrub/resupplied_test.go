@@ -1,15 +1,12 @@
 package scrub
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
-	"loggia/node/data/stores"
-	"loggia/transfer/chunk"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -49,42 +46,21 @@ func TestARepairDuringTheUploadLeavesNoUnknownDamage(t *testing.T) {
 	}
 }
 
-// beforeGather calls a function before the first request for chunks.
-type beforeGather struct {
-	*harness
-	do func()
-}
+// An interrupted upload stays open for days. It must not make each retry read the whole disk.
+func TestAnOpenUploadDoesNotDelayARetry(t *testing.T) {
+	r, d := alone(t)
+	c := r.checker(1)
+	c.o.Period = 0
+	restore := r.hide(r.keys("m/")[0])
+	r.dropCache()
+	r.Do(&command.ReplicaDamaged{Replica: r.Replica(1).Key, Store: r.Key.Store})
+	r.mustStep(c)
+	r.wantDamaged(1)
 
-func (s *beforeGather) Gather(ctx context.Context, d *gallery.Disk, but gallery.RepositoryKey, ids []chunk.ID, use func(chunk.ID, []byte) error) error {
-	if s.do != nil {
-		s.do()
-		s.do = nil
+	r.openUploadFor("0.0.1", d.Size())
+	restore()
+	if got := r.mustStep(c); got.ReadBytes >= d.Size() {
+		t.Errorf("the retry read %d bytes of a disk of %d", got.ReadBytes, d.Size())
 	}
-	return s.harness.Gather(ctx, d, but, ids, use)
-}
-
-// A pass that began before the upload has read only the reported pack. An upload for another version must not delay the repair.
-func TestAnUploadThatBeginsDuringAPass(t *testing.T) {
-	for version, waits := range map[string]bool{"0.0.1": true, "0.0.2": false} {
-		t.Run(version, func(t *testing.T) {
-			r, d := newHarness(t), servetest.Solid(servetest.Random(t), 2<<20)
-			r.publish(1, d, true)
-			c := r.checker(1)
-			c.o.Period = 0
-			c.o.Sources = &beforeGather{r, func() { r.openUploadFor(version, d.Size()) }}
-			data := r.keys("p/")[0]
-			r.Flip(data)
-			object, err := r.Repo.Keys.Parse(data)
-			r.Must(err)
-			r.Must(stores.RequestRepair(t.Context(), r.Machine, r, r.Key, []chunk.ID{object.ID}))
-			r.mustStep(c)
-			if waits {
-				r.wantDamaged(1)
-				if got := r.mustStep(c); got.ReadBytes < d.Size() {
-					t.Errorf("the next pass read %d bytes of a disk of %d", got.ReadBytes, d.Size())
-				}
-			}
-			r.wantHealthy(1)
-		})
-	}
+	r.wantHealthy(1)
 }
