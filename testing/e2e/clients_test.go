@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,6 +54,8 @@ type stage struct {
 	dir  string // holds the client scripts
 	// codes are the error codes that clients received.
 	codes map[fault.Code]bool
+	// firstFailure is the output of the first scenario that failed.
+	firstFailure string
 }
 
 func newStage(t *testing.T) *stage {
@@ -74,7 +77,13 @@ func newStage(t *testing.T) *stage {
 	}))
 	t.Cleanup(packages.Close)
 	imports := fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", packages.URL)
-	s := &stage{codes: map[fault.Code]bool{}, disk: disk, servers: startServersWith(t, []string{"north", "east", "south"}, nil, imports)}
+	s := &stage{codes: map[fault.Code]bool{}, disk: disk}
+	t.Cleanup(func() { // runs after the daemons' logs are printed, so that the end of the output has the cause
+		if s.firstFailure != "" {
+			t.Logf("the first story that failed: %s", s.firstFailure)
+		}
+	})
+	s.servers = startServersWith(t, []string{"north", "east", "south"}, nil, imports)
 	dir, err := filepath.Abs("../clients")
 	if err != nil {
 		t.Fatal(err)
@@ -163,6 +172,7 @@ func (s *stage) storyWith(t *testing.T, env []string, name string, args ...strin
 	t.Logf("%s %s: %v\n%s", filepath.Base(name), strings.Join(args, " "), time.Since(began).Round(time.Millisecond), out)
 	if err != nil {
 		t.Errorf("the story failed: %v", err)
+		s.firstFailure = cmp.Or(s.firstFailure, fmt.Sprintf("%s %s\n%s", filepath.Base(name), strings.Join(args, " "), out))
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 	"syscall"
 )
 
-const firstPort, endPort = 10000, 20000
+// The range starts above 10080, the highest port that the Fetch standard blocks in browsers and Node.js.
+const firstPort, endPort = 10100, 20000
 
 // guards keeps the listeners reachable, since the garbage collector would close them.
 var guards struct {

@@ -26,6 +26,13 @@ func TestReservedPortsAreUsableAndNeverRepeat(t *testing.T) {
 	}
 }
 
+func TestRangeHasNoPortThatFetchBlocks(t *testing.T) {
+	const highestBlocked = 10080 // https://fetch.spec.whatwg.org/#port-blocking
+	if firstPort <= highestBlocked {
+		t.Errorf("the range starts at %d, but browsers and Node.js refuse port %d", firstPort, highestBlocked)
+	}
+}
+
 func TestProbeNoticesUDP(t *testing.T) {
 	address, err := Address()
 	if err != nil {
