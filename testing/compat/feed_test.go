@@ -23,6 +23,7 @@ var pinnedIndexes = map[uint32]string{
 	16: "fbbad734f5490e926f9fe0ea9d6fd163b03fe4b8c0bf63ec347796c1e95f5b97",
 	17: "f365d448ca080b8c086d0c03df1ce3c672498d3594c5af9786117e053d84c600",
 	18: "7819f866c44d7dbfb7ea537e2c920b89ef5c4ce7ad5517fddd1072794bd8f9a2",
+	19: "a52aab5d6684b84ac47657059eef33a5da1c1348fb4e6eecdbd198d65443ffef",
 }
 
 func TestFeedDigestsOfReleasedVersions(t *testing.T) {

@@ -18,11 +18,11 @@ import (
 type fixture string
 
 var (
-	releases = []string{"1972e91", "73016d7", "906ea47c", "fd523019", "0d42116c", "d77b50a4", "c412509a", "2db24aa6", "2ed26e89", "e46417e2"}
+	releases = []string{"1972e91", "73016d7", "906ea47c", "fd523019", "0d42116c", "d77b50a4", "c412509a", "2db24aa6", "2ed26e89", "e46417e2", "5e80981e"}
 	// hostReleases have an agent and gallery files.
-	hostReleases = []string{"fd523019", "0d42116c", "d77b50a4", "c412509a", "2db24aa6", "2ed26e89", "e46417e2"}
+	hostReleases = []string{"fd523019", "0d42116c", "d77b50a4", "c412509a", "2db24aa6", "2ed26e89", "e46417e2", "5e80981e"}
 	// catalogReleases keep a catalog in each store.
-	catalogReleases = []string{"c412509a", "2db24aa6", "2ed26e89", "e46417e2"}
+	catalogReleases = []string{"c412509a", "2db24aa6", "2ed26e89", "e46417e2", "5e80981e"}
 
 	// allStages are a data directory with a Raft log only, and one that also has a Raft snapshot.
 	allStages = []string{"log", "snapshot"}
