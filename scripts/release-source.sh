@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-release=${LOGGIA_RELEASE:-e46417e2} # 0.10.0
+release=${LOGGIA_RELEASE:-5e80981e} # 0.11.0
 commit=$(git rev-parse --quiet --verify "$release^{commit}") || {
   echo "release $release is not in this checkout: use a full clone, or run git fetch --unshallow" >&2
   exit 1

@@ -73,7 +73,7 @@ func Allowed(k Kind, clusterVersion uint32) bool {
 
 // CurrentVersion is the cluster version that this binary fully supports. A new cluster starts at it.
 // Package internal/feature names the gates of each version.
-const CurrentVersion = 19
+const CurrentVersion = 20
 
 // sender says on whose behalf a kind is proposed.
 type sender uint8

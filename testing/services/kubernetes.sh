@@ -17,7 +17,7 @@ if [[ -z ${PACKAGES:-} ]]; then
   export PACKAGES=$work/packages
   mkdir "$PACKAGES" "$work/images"
   builds=("$(dist 1.2.3)")
-  [[ -n ${ONLY_SECRETS:-} ]] || builds+=("$(dist 0.10.0 "$("$repo/scripts/release-source.sh")")")
+  [[ -n ${ONLY_SECRETS:-} ]] || builds+=("$(dist 0.11.0 "$("$repo/scripts/release-source.sh")")")
   for build in "${builds[@]}"; do
     cp "$build"/*.tgz "$PACKAGES"
     ln -s "$build"/*_oci.tar "$work/images"
@@ -216,12 +216,12 @@ replace_secrets restore west
 [[ -z ${ONLY_SECRETS:-} ]] || exit 0
 uninstall
 
-install 0.10.0
+install 0.11.0
 upgrade >>commands.log
 restart_under_load loggia-east:7443,loggia-south:7443,loggia-west:7443 east-0 south-0 west-0
 [[ $(in_pod loggia-south-0 members | grep -c 1.2.3) == 3 ]]
 pulls west
-step "upgraded from 0.10.0"
+step "upgraded from 0.11.0"
 uninstall
 
 install 1.2.3

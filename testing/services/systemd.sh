@@ -4,7 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 ((EUID == 0)) || fail "this needs root"
 "$repo/scripts/setup.sh" systemd
-old=0.10.0 new=1.2.3 net=loggia-systemd-$$ installation=guide/03-installation.md
+old=0.11.0 new=1.2.3 net=loggia-systemd-$$ installation=guide/03-installation.md
 
 step "build the root file system and the packages"
 root=$cache/systemd/bookworm-1
