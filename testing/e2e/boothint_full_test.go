@@ -39,7 +39,7 @@ func TestBootHint(t *testing.T) {
 	principal, reader := s.join(t, "reader")
 	s.ok(t, "acl", "role", "assign", "Reader", principal.ID, "--scope", read[struct{ ID string }](t, s.user, "gallery", "show", "g").ID)
 	reader.fails(t, 4, []string{"--record", "versions/write"}, "nbd", name, "--socket", socket, "--record")
-	consumer.fails(t, 2, []string{"only its publisher"}, "nbd", shared, "--socket", socket, "--record")
+	consumer.fails(t, 2, []string{"only its publisher"}, "nbd", shared, "--ephemeral", "--socket", socket, "--record")
 
 	recorder, uri := serve(s.user, "g/i/stable", "--record")
 	boot(uri)

@@ -65,7 +65,7 @@ func TestChannelsAndRevocation(t *testing.T) {
 		return diskBody("a", map[string]any{"createOption": "FromImage", "galleryImageReference": map[string]any{member: id}})
 	}
 	nbd := func(t *testing.T, name string) []string {
-		return []string{"nbd", name, "--socket", filepath.Join(t.TempDir(), "s"), "--cache", filepath.Join(dir, "cache")}
+		return []string{"nbd", name, "--ephemeral", "--socket", filepath.Join(t.TempDir(), "s"), "--cache", filepath.Join(dir, "cache")}
 	}
 
 	t.Run("a channel works wherever latest does", func(t *testing.T) {

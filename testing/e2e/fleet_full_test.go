@@ -32,7 +32,7 @@ func bashIn(t *testing.T, dir, script string, args ...string) string {
 func (u user) startNBD(t *testing.T, args ...string) (d *daemon, uri string) {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
-	d = u.startClient(t, append([]string{"nbd", "--socket", socket}, args...)...)
+	d = u.startClient(t, append([]string{"nbd", "--ephemeral", "--socket", socket}, args...)...)
 	d.awaitOutput(t, "msg=serving")
 	return d, "nbd+unix:///?socket=" + socket
 }
@@ -76,8 +76,8 @@ func TestHypervisorTools(t *testing.T) {
 			qemu-img create -f qcow2 -F raw -b "$1" overlay
 			qemu-io -c 'write 4096 512' overlay; qemu-io -f raw -c 'write 4096 512' copy; qemu-img compare overlay copy`, uri)
 		_, socket, _ := strings.Cut(uri, "=")
-		s.fails(t, 2, []string{"another process"}, "nbd", "g/i/latest", "--socket", socket)
-		s.fails(t, 2, []string{"not a socket"}, "nbd", "g/i/latest", "--socket", disk)
+		s.fails(t, 2, []string{"another process"}, "nbd", "g/i/1.0.0", "--socket", socket)
+		s.fails(t, 2, []string{"not a socket"}, "nbd", "g/i/1.0.0", "--socket", disk)
 		server.kill(t)
 		s.startNBD(t, "g/i/latest", "--socket", socket)
 		bashIn(t, dir, copyAndCompare, uri)

@@ -52,6 +52,7 @@ type nbdOptions struct {
 	socketMode   fs.FileMode
 	fill, record bool
 	noPrefetch   bool
+	ephemeral    bool
 	timeout      time.Duration
 	lazy         lazy.Options
 	verify       trust.Options
@@ -67,8 +68,8 @@ func NBD(env *cli.Env) *cobra.Command {
 		Long: `Serve one disk read-only on a Unix socket until interrupted. Chunks are fetched when they are read,
 verified, and kept in a cache that all versions share. The socket appears when the disk is ready.
 
-VERSION may be latest or a channel, but an overlay works only with the version that it was created on.
-Use the version number when you start the command again for an existing VM.
+An overlay works only with the version that it was created on, so VERSION must be a number. With
+--ephemeral, it may be latest or a channel. Retention spares the version while it is served.
 
 With --record, boot a VM and then interrupt the command. It saves the order of the reads as the
 version's boot hint, which other hosts prefetch.`,
@@ -82,6 +83,7 @@ version's boot hint, which other hosts prefetch.`,
 	addCacheFlags(cmd, &o.lazy.CacheDir, &cacheSize)
 	f.BoolVar(&o.fill, "fill", false, "fetch the whole disk in the background and keep it cached while this command runs")
 	f.BoolVar(&o.record, "record", false, "save the order of reads as the boot hint on exit; needs the right to write the version")
+	f.BoolVar(&o.ephemeral, "ephemeral", false, "no overlay outlives this command, so VERSION may be latest or a channel")
 	f.BoolVar(&o.noPrefetch, "no-prefetch", false, "ignore the version's boot hint")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Minute,
 		"how long a fetch waits for a node or a new token before the VM gets an I/O error; 0 for no limit")
@@ -89,6 +91,9 @@ version's boot hint, which other hosts prefetch.`,
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if err := o.resolve(*mode, cacheSize); err != nil {
 			return clierr.Usage(err)
+		}
+		if err := o.checkFixedVersion(n); err != nil {
+			return err
 		}
 		if err := o.verify.Load(); err != nil {
 			return err
@@ -112,6 +117,22 @@ func (o *nbdOptions) resolve(modeText, sizeText string) error {
 		return fmt.Errorf("--timeout %s: must not be negative", o.timeout)
 	}
 	return parseCacheSize(&o.lazy, sizeText)
+}
+
+// checkFixedVersion refuses a name that can give another disk at the next start, unless no overlay lasts until then.
+func (o *nbdOptions) checkFixedVersion(n []string) error {
+	selector, err := gallery.ParseSelector(n[2])
+	if err != nil || selector.Number != nil || o.ephemeral {
+		return err
+	}
+	image := n[0] + "/" + n[1]
+	history := "loggia channel history " + image + "/" + n[2]
+	if selector.Channel == "" {
+		history = "loggia version list " + image + " (or loggia channel history for a channel)"
+	}
+	return clierr.Usagef("%s/%s can move, which would put another disk under a VM's overlay at the next start; name a version number. "+
+		"An existing overlay needs the version on which it was created: see %s. If no overlay outlives this command, add --ephemeral",
+		image, n[2], history)
 }
 
 func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, o nbdOptions) error {
@@ -173,6 +194,9 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 		defer pin.Close()
 	}
 
+	marker := &useMarker{disk: cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log: log}
+	marker.mark(ctx) // before a VM can depend on the version
+
 	listener, err := net.Listen("unix", o.socket)
 	if err != nil {
 		return clierr.Usagef("--socket: %w", err)
@@ -183,7 +207,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", printable.Size(d.Size), "socket", o.socket)
 
 	var filling sync.WaitGroup
-	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
+	filling.Go(func() { marker.repeat(ctx) })
 	filling.Go(func() {
 		if order := <-loaded; order != nil {
 			hint.prefetch(ctx, disk, order)
@@ -327,17 +351,4 @@ func (s *retryingSource) deleted(ctx context.Context) bool {
 	}
 	d, err := param.FindDisk(v, param.DiskName(s.disk.LUN))
 	return err != nil || d.Root != s.disk.Root
-}
-
-// markUsedInterval is well below gallery.MinRetentionAge.
-const markUsedInterval = 15 * time.Minute
-
-// markUsed periodically tells the cluster that the version is in use, until ctx ends. This updates the time of its last
-// download, so that retention does not delete it while a guest runs from the cache for weeks.
-func markUsed(ctx context.Context, disk interface{ MarkUsed(context.Context) error }, log *slog.Logger) {
-	for backoff.Sleep(ctx, markUsedInterval) == nil {
-		if err := disk.MarkUsed(ctx); err != nil && ctx.Err() == nil {
-			log.Warn("cannot tell the cluster that this version is in use, so retention may delete it", "error", err)
-		}
-	}
 }
