@@ -61,6 +61,8 @@ type Downloads struct {
 	Count   int64      `cbor:"2,keyasint,omitempty"`
 	Last    time.Time  `cbor:"3,keyasint"`           // of any read, also one that continues a download
 	Batch   uint64     `cbor:"4,keyasint,omitempty"` // ID of the last report, to ignore duplicates
+
+	Served time.Time `cbor:"5,keyasint,omitzero" since:"20"` // when an NBD server last said that it is serving the version
 }
 
 // Limits of boot hints, in bytes. Every node keeps all hints in memory.

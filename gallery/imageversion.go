@@ -108,6 +108,9 @@ type ImageVersion struct {
 	// does not delete it again. Only apply sets it.
 	Restored uint64 `cbor:"46,keyasint,omitempty" since:"17"`
 
+	// Undeleted is the time of the last restore from soft delete. Only apply sets it.
+	Undeleted time.Time `cbor:"55,keyasint,omitzero" since:"20"`
+
 	// ImportedFile is set if all disks were imported from one file with a checksum, or compared with one. It is set once.
 	ImportedFile ImportedFile `cbor:"47,keyasint,omitzero" since:"18"`
 }

@@ -47,6 +47,7 @@ type trail struct {
 	committed bool
 	content   bool   // see Content
 	selected  string // see Selected
+	serving   bool   // see Serving
 }
 
 func updateTrail(ctx context.Context, change func(*trail)) {
@@ -145,6 +146,7 @@ type Use struct {
 	Resource string // ARM id
 	Client   string // the caller and its address
 	Part     Part
+	Serving  bool // the client is serving the resource over NBD
 }
 
 // Part says which part of a download a request is.
@@ -166,11 +168,14 @@ func Content(ctx context.Context) { updateTrail(ctx, func(t *trail) { t.content 
 // on, although the client may get the data from its cache or from another node. No download is counted or logged.
 func Selected(ctx context.Context, id string) { updateTrail(ctx, func(t *trail) { t.selected = id }) }
 
+// Serving marks a request by which a client says that it is serving the resource over NBD.
+func Serving(ctx context.Context) { updateTrail(ctx, func(t *trail) { t.serving = true }) }
+
 // useOf returns the use that a response makes, if any. The event is its outcome.
 func (t *trail) useOf(event gallery.Event, status int, header http.Header) (Use, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	use := Use{Resource: event.Resource, Client: event.Caller + " " + event.Address}
+	use := Use{Resource: event.Resource, Client: event.Caller + " " + event.Address, Serving: t.serving}
 	switch {
 	case t.selected != "":
 		return Use{Resource: t.selected, Part: Continuation}, status < http.StatusBadRequest

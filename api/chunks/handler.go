@@ -267,6 +267,9 @@ func (h *Handler) frames(w http.ResponseWriter, r *http.Request) {
 		respond.Error(h.log, w, r, err)
 		return
 	}
+	if len(asks) == 0 { // see client.Disk.MarkUsed
+		audit.Serving(r.Context())
+	}
 	if header := r.Header.Get(v1.SeedHeader); header != "" {
 		seed, err := digest.Parse(header)
 		if err != nil {

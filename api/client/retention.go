@@ -81,7 +81,7 @@ func (c *Client) PurgeVersion(ctx context.Context, g, i, v string) error {
 }
 
 // MarkUsed tells the cluster that the disk is still being read, for example from a cache. That updates the version's
-// last download, but not its count.
+// last download, but not its count. From cluster version 20 on, retention spares the version for the next hour.
 func (d *Disk) MarkUsed(ctx context.Context) error {
 	noChunks, err := encodeWanted(nil)
 	if err != nil {

@@ -77,6 +77,8 @@ type DownloadEntry struct {
 	Published time.Time          `cbor:"2,keyasint"` // distinguishes the version from a later one with the same number
 	Count     uint32             `cbor:"3,keyasint,omitempty"`
 	Last      time.Time          `cbor:"4,keyasint"`
+
+	Served time.Time `cbor:"5,keyasint,omitzero" since:"20"` // see gallery.Downloads
 }
 
 func (*DownloadReport) Kind() Kind { return KindDownloadReport }

@@ -51,8 +51,8 @@ func Followers(v *View, image gallery.ImageRef) iter.Seq[Follower] {
 	}
 }
 
-// currentOnHost reports whether a version is the current one of a host, online or not. A consumer's host counts only if
-// it can read the version.
+// currentOnHost reports whether a version is the current one of a host, online or not. A host of another
+// subscription counts only for a policy with KeepUsed, and only if it can read the version.
 func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
 	if r.followers == nil {
 		r.followers = map[string][]Follower{}
@@ -70,7 +70,11 @@ func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
 		if f.Report.Retired || !f.Report.CurrentVersion().Is(f.Report.Current, root) {
 			return false
 		}
-		followed, ok := HostFollows(r.view, r.view.Host(f.Status.Host), f.Report.Follow)
+		host := r.view.Host(f.Status.Host)
+		if r.policy.KeepUsed == 0 && host.Ref.Subscription != r.image.Subscription {
+			return false
+		}
+		followed, ok := HostFollows(r.view, host, f.Report.Follow)
 		return ok && followed.Image.Fold() == r.image.Fold() && (followed.Audience == Owner || offered)
 	})
 }

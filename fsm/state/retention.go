@@ -1,7 +1,9 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -19,7 +21,10 @@ type Retention struct {
 	now    time.Time
 	// protectsReleases turns on the separate count of excluded versions and the fallback of latest.
 	protectsReleases bool
-	rankings         [classCount]*ranking // see rankingOf
+	sparesUse        bool                    // see feature.RetentionSparesUse
+	keepsArrivals    bool                    // see feature.RetentionKeepsArrivals
+	rankings         [classCount]*ranking    // see rankingOf
+	all              []*gallery.ImageVersion // see higherAndLater
 	incomplete       map[*gallery.ImageVersion][]gallery.RegionName
 	needs            *needs
 	followers        map[string][]Follower // by current version; see currentOnHost
@@ -57,12 +62,15 @@ type RetentionDecision struct {
 
 // Retention prepares the evaluation of a policy.
 func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, now time.Time) *Retention {
+	knows := func(version uint32) bool { return v.Cluster() != nil && v.Cluster().Version >= version }
 	r := &Retention{
 		view:             v,
 		image:            ref,
 		policy:           policy,
 		now:              now,
-		protectsReleases: v.Cluster() != nil && v.Cluster().Version >= feature.RetentionProtectsReleases,
+		protectsReleases: knows(feature.RetentionProtectsReleases),
+		sparesUse:        knows(feature.RetentionSparesUse),
+		keepsArrivals:    knows(feature.RetentionKeepsArrivals),
 		incomplete:       map[*gallery.ImageVersion][]gallery.RegionName{},
 		needs:            newNeeds(v, ref),
 	}
@@ -72,16 +80,28 @@ func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, n
 
 // rankingOf builds a class's ranking on first use, because a class with few members takes a scan of all versions.
 func (r *Retention) rankingOf(class versionClass) *ranking {
-	if r.rankings[class] != nil {
-		return r.rankings[class]
+	if r.rankings[class] == nil {
+		r.rankings[class] = r.rank(class, r.highestFirst)
 	}
+	return r.rankings[class]
+}
+
+func (r *Retention) highestFirst(yield func(*gallery.ImageVersion) bool) {
+	for next := range r.view.iterate(versions.name, "id", imageKey(r.image), true) {
+		if !yield(next.(*gallery.ImageVersion)) {
+			return
+		}
+	}
+}
+
+// rank builds a ranking from candidates in descending order.
+func (r *Retention) rank(class versionClass, candidates iter.Seq[*gallery.ImageVersion]) *ranking {
 	out := &ranking{}
 	limit := max(r.policy.Keep, r.policy.MaxVersions)
-	for next := range r.view.iterate(versions.name, "id", imageKey(r.image), true) {
+	for row := range candidates {
 		if len(out.healthy) >= limit {
 			break
 		}
-		row := next.(*gallery.ImageVersion)
 		if !r.countsFor(class, row) {
 			continue
 		}
@@ -92,7 +112,6 @@ func (r *Retention) rankingOf(class versionClass) *ranking {
 			out.healthy = append(out.healthy, row)
 		}
 	}
-	r.rankings[class] = out
 	return out
 }
 
@@ -140,7 +159,7 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 		return RetentionDecision{Action: gallery.RetentionKeep, Reason: reason}
 	}
 
-	class := r.rankingOf(r.classOf(row))
+	class := r.rankingAgainst(row)
 	action, reason := r.rule(row, class.healthy)
 	wanted := action
 	wantedReason := reason
@@ -148,7 +167,7 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 		wanted, wantedReason = r.rule(row, class.all)
 	}
 	if wanted == gallery.RetentionKeep {
-		return keep(reason)
+		return keep(cmp.Or(r.keptAsArrival(row), reason))
 	}
 
 	exemption, arrivesIn := r.exemption(row)
@@ -186,7 +205,7 @@ func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersi
 		return gallery.RetentionKeep, fmt.Sprintf("among the newest %d%s", p.Keep, among)
 	case beyond(p.MaxVersions):
 		return gallery.RetentionDelete, fmt.Sprintf("beyond the maximum of %d versions%s", p.MaxVersions, among)
-	case p.MaxAge > 0 && r.now.Sub(row.Created) > p.MaxAge:
+	case p.MaxAge > 0 && r.now.Sub(arrival(row)) > p.MaxAge:
 		return gallery.RetentionDelete, "older than the maximum age"
 	case p.Keep > 0 && (len(row.Publishing.TargetRegions) > 1 || r.needs.joining != ""):
 		return gallery.RetentionShrink, fmt.Sprintf("not among the newest %d%s", p.Keep, among)
@@ -228,8 +247,10 @@ func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrives
 		return r.needs.onChannel(row), ""
 	case r.policy.KeepUsed > 0 && r.now.Sub(r.view.Downloads(row.Ref).Last) <= r.policy.KeepUsed:
 		return "downloaded on " + r.view.Downloads(row.Ref).Last.UTC().Format(time.DateOnly), ""
-	case r.policy.KeepUsed > 0 && r.currentOnHost(row):
+	case (r.sparesUse || r.policy.KeepUsed > 0) && r.currentOnHost(row):
 		return "current on a host", ""
+	case r.sparesUse && r.now.Sub(r.view.Downloads(row.Ref).Served) <= gallery.MinRetentionAge:
+		return "served over NBD within the last hour", ""
 	case row.Importing():
 		return "being imported", ""
 	case row.ImportFailed():

@@ -61,7 +61,7 @@ func (r *Retention) removal(row *gallery.ImageVersion, region gallery.RegionName
 	if r.view.ExpiryHold() != nil {
 		return ""
 	}
-	action, reason := r.rule(row, r.rankingOf(r.classOf(row)).all)
+	action, reason := r.rule(row, r.rankingAgainst(row).all)
 	if action == gallery.RetentionKeep || action == gallery.RetentionShrink && (region == row.Location || !r.healthyAtHome(row)) {
 		return ""
 	}

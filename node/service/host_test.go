@@ -246,7 +246,7 @@ func TestKeepUsedSparesTheCurrentVersionOfHosts(t *testing.T) {
 	const spared = "keep current on a host"
 	wantDecisions(t, f.Galleries, f.image, policy, spared, "delete", "delete", spared, "keep", "keep")
 	wantDecisions(t, f.Galleries, f.image, gallery.RetentionPolicy{Keep: 2, KeepUsed: time.Hour}, spared, "shrink", "shrink", spared, "keep", "keep")
-	wantDecisions(t, f.Galleries, f.image, gallery.RetentionPolicy{MaxVersions: 2}, "delete", "delete", "delete", "delete", "keep", "keep")
+	wantDecisions(t, f.Galleries, f.image, gallery.RetentionPolicy{MaxVersions: 2}, spared, "delete", "delete", "delete", "keep", "keep")
 	result, err := f.Propose(f.Operator, command.Header{Time: time.Now()}, &command.RetentionApply{Ref: f.version(1), Do: gallery.RetentionDelete})
 	if err != nil || !errors.Is(result.Failure(), gallery.ErrPrecondition) {
 		t.Errorf("apply of an outdated decision: got %v, %v", result.Err, err)

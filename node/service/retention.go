@@ -97,8 +97,9 @@ func (d *retentionDecision) block(cause string) {
 	d.Reason = "blocked: may be in use: " + cause
 }
 
-// decideRetention evaluates a policy for each version, oldest first. A version counts as unused only after every node
-// that may have served it has reported its downloads, because a node also serves while it is partitioned.
+// decideRetention evaluates a policy for each version, oldest first. Before it decides on a change, it collects the uses
+// that the reachable nodes have seen. With KeepUsed, a version counts as unused only after every node that may have served
+// it has reported its downloads, because a node also serves while it is partitioned.
 func (s *Galleries) decideRetention(ctx context.Context, ref gallery.ImageRef, policy gallery.RetentionPolicy,
 	downloads *downloadCollector) []retentionDecision {
 	decide := func() (all []retentionDecision) {
@@ -119,7 +120,7 @@ func (s *Galleries) decideRetention(ctx context.Context, ref gallery.ImageRef, p
 		return all
 	}
 	all := decide()
-	if policy.KeepUsed == 0 || !slices.ContainsFunc(all, retentionDecision.changes) {
+	if !slices.ContainsFunc(all, retentionDecision.changes) {
 		return all
 	}
 	downloads.collect(ctx)

@@ -53,10 +53,13 @@ func TestDrainedVersionsStayReleases(t *testing.T) {
 		c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{},
 			func(v *gallery.ImageVersion) error { change(v); return nil }))
 	}
-	for _, major := range []uint32{0, 1, 2, 4, 8, 9} {
+	for _, major := range []uint32{0, 1, 2} {
 		putInRegions(c, image, major, "north", "south")
 	}
 	putInRegions(c, image, 3, "north")
+	for _, major := range []uint32{4, 8, 9} {
+		putInRegions(c, image, major, "north", "south")
+	}
 	update(4, func(v *gallery.ImageVersion) { v.Publishing.TargetRegions[1].ExcludeFromLatest = new(true) })
 	for _, major := range []uint32{8, 9} { // a writer cannot set the marker
 		update(major, func(v *gallery.ImageVersion) { v.Publishing.ExcludeFromLatest, v.ExcludedByDrain = true, true })

@@ -224,10 +224,7 @@ func (s *sim) retainForHost(h fleetHost) {
 		}
 		return err
 	})
-	if len(s.nodes) == 1 || s.oneIn(4) { // an hour of several nodes takes long to simulate
-		<-time.After(time.Hour) // the host's download stops counting as a use
-	}
-	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1, KeepUsedSeconds: 3600}) {
+	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1}) {
 		return
 	}
 	<-time.After(retentionPass)

@@ -16,7 +16,8 @@ import (
 func init() { register(operation{"apply a retention policy", 1, with((*sim).retain)}) }
 
 // retain keeps a policy of one version in effect for a pass of the leader. It must spare locked versions, the
-// newest, and those that a channel needs. A policy of one version keeps no fallback for latest.
+// newest, those that a channel needs, and those restored since the last publish. A policy of one version keeps no
+// fallback for latest.
 func (s *sim) retain(g galleryState) {
 	s.awaitCalm()
 	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1}) {
@@ -41,7 +42,8 @@ func (s *sim) endRetention(g galleryState) (deleted int) {
 		newest := !v.isRevoked() && !slices.ContainsFunc(versions, func(o version) bool {
 			return !o.isRevoked() && cmp.Or(len(o.name)-len(v.name), strings.Compare(o.name, v.name)) > 0
 		})
-		if onChannel, _ := s.channelNeeds(v, 2); newest || onChannel || len(s.deleteLocks(v.id)) > 0 {
+		undone := !v.restored.IsZero() && !slices.ContainsFunc(versions, func(o version) bool { return !o.named.Before(v.restored) })
+		if onChannel, _ := s.channelNeeds(v, 2); newest || undone || onChannel || len(s.deleteLocks(v.id)) > 0 {
 			s.violate(protected, "retention deleted %s", v)
 		}
 		s.note("    retention deleted %s", v)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -75,7 +76,8 @@ type version struct {
 	location                        string // its first home, against whose quota it counts also after a drain
 	encrypted, deleted              bool
 	deletions                       int
-	unproven                        bool // its rollout has not completed, so a channel falls back to it last
+	unproven                        bool      // its rollout has not completed, so a channel falls back to it last
+	named, restored                 time.Time // just before its publish, and before its last restore
 }
 
 func (v version) String() string {
@@ -104,7 +106,7 @@ func (s *sim) galleryOf(v version) galleryState { return s.model[v.galleryID].(g
 
 // newVersion chooses a name, and target regions that begin with home.
 func (s *sim) newVersion(g galleryState, image, home string, data []byte) version {
-	v := version{galleryID: g.id(), gallery: g.name, image: image, name: s.name("1.0."), location: home}
+	v := version{galleryID: g.id(), gallery: g.name, image: image, name: s.name("1.0."), location: home, named: time.Now()}
 	definition := map[string]string{"os": "/images/os", "@app": "/applications/app"}[image]
 	v.content = content{owner: g.owner, id: g.id() + definition + "/versions/" + v.name, data: data, regions: []string{home}}
 	for _, region := range s.regionNames() {
@@ -245,6 +247,7 @@ func (s *sim) markDeleted(v version) {
 }
 
 func (s *sim) restoreVersion(v version) {
+	v.restored = time.Now()
 	if s.write(request{by: v.owner.user, what: "restore " + v.String(), refused: s.writeLocks(v.id), repeated: gallery.ErrNotFound,
 		do: func(ctx context.Context, c *session) error {
 			_, err := c.RestoreVersion(ctx, v.gallery, v.image, v.name)

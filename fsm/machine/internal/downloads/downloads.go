@@ -117,6 +117,12 @@ func downloadReport(e *apply.Entry, c *command.DownloadReport) (*apply.None, err
 		if row.Last.IsZero() || row.Last.After(e.Now()) { // a node's clock can be ahead
 			row.Last = e.Now()
 		}
+		if d.Served.After(row.Served) {
+			row.Served = d.Served.UTC()
+		}
+		if row.Served.After(e.Now()) {
+			row.Served = e.Now()
+		}
 		state.Put(e.Tx, &row)
 	}
 	return nil, nil

@@ -83,6 +83,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	row.BIOSOnly = old != nil && old.BIOSOnly
 	row.ImportedFile = importedFileAfter(e, &row, old)
 	row.Restored = restoredAt(e, c, old)
+	row.Undeleted = undeletedAt(e, c, old)
 	row.Operation = e.WaitForVersion(&row)
 	row.ETag = e.Index()
 	row.Updated = e.Now()
