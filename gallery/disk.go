@@ -40,6 +40,9 @@ type Disk struct {
 	// Used is the share of Stored that the disk's own chunks take. The rest belongs to other disks, whose frames it
 	// reuses in part. It is 0 for a disk from before cluster version 18.
 	Used int64 `cbor:"53,keyasint,omitempty" since:"18"`
+	// Unverified means that the upload reused stored data without reading it. A read-back or a complete replica in a
+	// second store clears it.
+	Unverified bool `cbor:"54,keyasint,omitempty" since:"20"`
 }
 
 // CompressedSize returns the bytes that one replica counts as in quotas, estimates and placement. It is about the size

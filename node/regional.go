@@ -120,6 +120,7 @@ func (r *regional) loops() map[string]func(context.Context) error {
 		"collection":      r.collector.Run,
 		"checks":          r.checker.Run,
 		"read-backs":      r.checker.RunReadBacks,
+		"new disks":       r.checker.RunUploadReadBacks,
 		"adoption":        r.checker.RunAdoption,
 		"disk adoption":   r.adopter.Run,
 		"replication":     r.replicator.Run,
@@ -264,6 +265,7 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 		Decoder:  r.memory.decoder,
 		Encoder:  r.memory.encoder,
 		TempDir:  n.dir.Temp(),
+		ReadBack: n.config.Checks.Period > 0,
 		Clock:    steady.System{},
 		Log:      n.logger("uploads"),
 	})

@@ -98,6 +98,7 @@ type RegionStatus struct {
 	Zones    int       `json:"zones,omitempty"` // with a standard store; only with ?reads=true
 
 	Unavailable bool `json:"unavailable,omitempty"` // all its replicas are complete, but some are unavailable
+	Offline     bool `json:"offline,omitempty"`     // all its nodes are down
 
 	Serving *Serving `json:"serving,omitempty"` // only with ?reads=true
 }
@@ -154,6 +155,9 @@ type Replica struct {
 
 	// Unavailable says that it is complete, and Failed only while its store or key is unavailable. LastError says why.
 	Unavailable bool `json:"unavailable,omitempty"`
+
+	// ReadingBack says that it is complete, and that a node is verifying the stored data that its upload has reused.
+	ReadingBack bool `json:"readingBack,omitempty"`
 
 	Zone string `json:"zone,omitempty"` // of its store
 	// Client reads since the region's nodes started, presigned URLs included. Only with ?reads=true.

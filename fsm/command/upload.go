@@ -119,6 +119,8 @@ type UploadComplete struct {
 	MoreSegments bool `cbor:"51,keyasint,omitempty" since:"18"`
 
 	Used int64 `cbor:"52,keyasint,omitempty" since:"18"` // see gallery.Disk
+
+	Unverified bool `cbor:"53,keyasint,omitempty" since:"20"` // see gallery.Disk
 }
 
 func (*UploadOpen) Kind() Kind     { return KindUploadOpen }

@@ -44,9 +44,10 @@ var (
 		indexes: []index[gallery.ImageVersion]{{"disk", false, versionDisks}, one("importing", false, versionImporting)},
 	}
 	disks = &table[gallery.Disk]{
-		name:    "disk",
-		key:     func(d *gallery.Disk) []byte { return key(d.ID) },
-		indexes: []index[gallery.Disk]{one("content", false, diskContent), one("readBack", false, diskToReadBack)},
+		name: "disk",
+		key:  func(d *gallery.Disk) []byte { return key(d.ID) },
+		indexes: []index[gallery.Disk]{one("content", false, diskContent), one("readBack", false, diskToReadBack),
+			one("unverified", false, unverifiedDisk)},
 	}
 	replicas = &table[gallery.Replica]{
 		name: "replica",

@@ -216,6 +216,8 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 	}
 
 	if p.Whole() {
+		unverified := state.Custody(v).UnverifiedReplica(p.Key.Disk)
+		out.ReadingBack = unverified != nil && unverified.Key == p.Key
 		out.Left = 0
 		if out.Total == 0 {
 			out.Total = p.Stored // it was uploaded here

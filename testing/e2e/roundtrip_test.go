@@ -22,6 +22,7 @@ var leftOutOfBoth = map[string]string{
 	"the new cluster assigns them": "Gallery.Ref Gallery.Tenant Gallery.ETag Gallery.Created Gallery.Updated Gallery.CreatedBy " +
 		"Gallery.UpdatedBy Image.Ref Image.ETag Image.Created Image.Updated Image.CreatedBy Image.UpdatedBy ImageVersion.Ref " +
 		"ImageVersion.ETag ImageVersion.Created ImageVersion.Updated ImageVersion.CreatedBy ImageVersion.UpdatedBy " +
+		"ImageVersion.Undeleted Disk.Unverified " +
 		"ImageVersion.Restored ImageVersion.Operation ImageVersion.Disks.Disk Disk.ID Disk.Domain Disk.Table Disk.Stored Disk.Origin Disk.Created " +
 		"Disk.Used Disk.Deduplicated Disk.ReadBackAfter Disk.Revocation Signature.Version Signature.Created Signature.CreatedBy Channel.Image Channel.ETag " +
 		"Channel.Created Channel.Updated Channel.UpdatedBy Channel.History Channel.Default.Index Channel.Regional.Entries.Index",

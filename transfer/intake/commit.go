@@ -21,6 +21,7 @@ type Result struct {
 	New    int64         // stored bytes added by this upload, including earlier sessions
 	Index  repository.Tidy
 	Used   int64 // the share of Stored that the disk's chunks take
+	Reused bool  // the disk depends on data that was stored before, and that this upload has not verified
 }
 
 // Commit completes the upload. It makes all data durable, builds the trees from the finished spans and writes the
@@ -117,6 +118,7 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 		New:    added,
 		Index:  listed,
 		Used:   min(max(usedBy(spans), added), table.Stored), // frames padded with unused chunks count in full
+		Reused: s.repo.reused.Load(),
 	}, nil
 }
 

@@ -188,6 +188,7 @@ func (s *Session) frameOf(span int64, ref chunk.Ref, old baseFrames) (manifest.F
 		return f, err
 	}
 	if base := old[ref.ID]; base != nil {
+		s.repo.reused.Store(true)
 		return *base, nil
 	}
 	return f, &UnresolvedError{Span: span, Chunk: ref.ID}

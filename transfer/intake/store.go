@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
@@ -19,6 +20,8 @@ type uploadStore struct {
 	repo *repository.Repository
 	view *repository.View
 	w    *repository.Writer // has no View, so it finds only this upload's chunks
+
+	reused atomic.Bool // see Result.Reused
 }
 
 func newUploadStore(ctx context.Context, c Config) (*uploadStore, error) {
@@ -88,8 +91,12 @@ func (u *uploadStore) missingChunks(refs []chunk.Ref, old baseFrames) (map[chunk
 // session has built or verified the node itself.
 func (u *uploadStore) addNode(ctx context.Context, id chunk.ID, node []byte) error {
 	loc, ok, err := u.view.Lookup(id)
-	if err != nil || ok && loc.Kind == pack.Nodes {
+	if err != nil {
 		return err
+	}
+	if ok && loc.Kind == pack.Nodes {
+		u.reused.Store(true)
+		return nil
 	}
 	return u.w.PutNode(ctx, id, node)
 }

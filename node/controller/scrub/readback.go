@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"loggia/blobstore/limit"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -23,6 +24,7 @@ const readBackRetry = 5 * time.Second
 // writes nothing to the store.
 type readBacks struct {
 	*Checker
+	rates limit.Rates
 	// intact has the log index that was applied before each frame or pack directory was read. It spares disks that share
 	// them a second read, and is nil while nothing waits.
 	intact *idset.Set
@@ -37,7 +39,7 @@ func (b *readBacks) forget() {
 
 // RunReadBacks reads back the replicas for which kept copies wait, until ctx ends.
 func (c *Checker) RunReadBacks(ctx context.Context) error {
-	b := &readBacks{Checker: c}
+	b := &readBacks{Checker: c, rates: c.o.Requested}
 	defer b.forget()
 	return schedule.Reconciler{State: c.o.State, Step: b.step, Throttle: true}.Run(ctx)
 }
@@ -65,17 +67,17 @@ func (b *readBacks) step(ctx context.Context, v *state.View) time.Duration {
 }
 
 // isReader reports whether this node is the first of a store's nodes that is able to read its replicas back.
-func (b *readBacks) isReader(s *gallery.Store) bool {
-	at := slices.Index(s.Nodes, b.o.Self)
+func (c *Checker) isReader(s *gallery.Store) bool {
+	at := slices.Index(s.Nodes, c.o.Self)
 	if at < 0 {
 		return len(s.Nodes) == 0 // older cluster versions do not record them
 	}
-	return !slices.ContainsFunc(s.Nodes[:at], b.o.Repos.CanSubstitute) && b.o.Repos.Substitute(s.ID) == ""
+	return !slices.ContainsFunc(s.Nodes[:at], c.o.Repos.CanSubstitute) && c.o.Repos.Substitute(s.ID) == ""
 }
 
 // readBack reports the replica as read or as damaged.
 func (b *readBacks) readBack(ctx context.Context, r *gallery.Replica, disk *gallery.Disk, since uint64) error {
-	repo, err := b.repository(r.Repository(), b.o.Requested)
+	repo, err := b.repository(r.Repository(), b.rates)
 	if err != nil {
 		return err
 	}

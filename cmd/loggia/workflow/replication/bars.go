@@ -162,6 +162,10 @@ func RegionBar(r v1.RegionStatus) progress.Bar {
 	case remark != "":
 		b.Note += ", " + remark
 	}
+	if slices.ContainsFunc(r.Replicas, isReadingBack) {
+		b.Note = "reading back"
+		b.Complete = false
+	}
 	b.KeepNote = c < Copying || RemarkText(p) != ""
 	return b
 }

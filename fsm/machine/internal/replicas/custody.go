@@ -24,7 +24,31 @@ func replicaReadBack(e *apply.Entry, c *command.ReplicaReadBack) (*apply.None, e
 		disk.ReadBackAfter = 0
 		state.Put(e.Tx, &disk)
 	}
+	markVerified(e.Tx, r.Key.Disk)
 	return nil, nil
+}
+
+func markVerified(tx *state.Tx, id gallery.DiskID) {
+	if disk := *tx.Disk(id); disk.Unverified {
+		disk.Unverified = false
+		state.Put(tx, &disk)
+	}
+}
+
+// markVerifiedIfCopied ends the need for an upload's read-back once two stores have the disk, and can repair each other.
+func markVerifiedIfCopied(tx *state.Tx, id gallery.DiskID) {
+	if disk := tx.Disk(id); disk == nil || !disk.Unverified {
+		return
+	}
+	stores := map[gallery.StoreID]bool{}
+	for _, r := range tx.ReplicasOfDisk(id) {
+		if r.Whole() {
+			stores[r.Store] = true
+		}
+	}
+	if len(stores) > 1 {
+		markVerified(tx, id)
+	}
 }
 
 // RequestReadBacks asks for a read-back of each disk that is or was complete in a region.

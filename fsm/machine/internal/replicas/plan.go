@@ -138,6 +138,7 @@ func ensureReplica(tx *state.Tx, d *gallery.Disk, k gallery.ReplicaKey, store ga
 // healthy one is Completed (D11). If no replica is complete, all get the reason NoSource, which is cleared when one
 // completes.
 func reconcileDisk(tx *state.Tx, disk gallery.DiskID) {
+	markVerifiedIfCopied(tx, disk)
 	reconcileReplicas(tx, disk)
 	UpdateDiskOperations(tx, disk)
 }

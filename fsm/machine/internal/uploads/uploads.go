@@ -245,6 +245,7 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 		FlatSHA256:   c.FlatSHA256,
 		Origin:       u.Region,
 		Deduplicated: c.Deduplicated,
+		Unverified:   c.Unverified,
 		Created:      e.Now(),
 	})
 	state.Put(e.Tx, &gallery.Replica{
