@@ -53,7 +53,9 @@ func retentionSet(env *cli.Env) *cobra.Command {
 		Long: `Change the given rules of a definition's retention policy; 0 turns a rule off. The policy takes effect
 within a minute, so preview it with --dry-run. It never touches a region's latest version, a locked one,
 or one that is protected until its end of life. Except with --max-versions 1, it also spares the version that
-a revocation of latest would fall back to. Versions that are excluded from latest are counted separately.
+a revocation of latest would fall back to. It spares what is current on a host of the subscription, or served by
+loggia nbd. Only higher versions that were published later count against a version, so a hotfix or a restored
+version stays. Versions that are excluded from latest are counted separately.
 Name an application as GALLERY/@APP.`,
 		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run",
 	}
@@ -61,9 +63,9 @@ Name an application as GALLERY/@APP.`,
 	f := cmd.Flags()
 	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
 	maxVersions := f.Int("max-versions", 0, "delete versions beyond this many")
-	maxAge := f.Duration("max-age", 0, "delete versions published longer ago than this, except those covered by --keep")
+	maxAge := f.Duration("max-age", 0, "delete versions published or restored longer ago than this, except those covered by --keep")
 	keepUsed := f.Duration("keep-used", 0,
-		"neither shrink nor delete versions that were downloaded within this time, or are current on a host")
+		"neither shrink nor delete versions that were downloaded within this time, or are current on another subscription's host")
 	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
 	output.AddYesFlag(cmd)
 
