@@ -92,7 +92,7 @@ func TestReplicateSelectsAndRespectsSafeguards(t *testing.T) {
 	}
 }
 
-func TestRemovalOfTheNewestSparesEarlierReleases(t *testing.T) {
+func TestRemovalTakesExactlyTheHighest(t *testing.T) {
 	t.Parallel()
 	c := startDev(t, "a,b")
 	file := image(t, filepath.Join(c.dir, "image"), 1, 1)
@@ -115,6 +115,10 @@ func TestRemovalOfTheNewestSparesEarlierReleases(t *testing.T) {
 	c.ok(t, "publish", file, "g/i/2.0.0", "--regions", "a", "--exclude-from-latest")
 	c.ok(t, "version", "update", "g/i/1.0.3", "--priority", "low")
 	c.ok(t, "replicate", "g/i", "--add-region", "b", "--newest=1")
+	wantRemoved("g/i/2.0.0")
+
+	c.ok(t, "replicate", "g/i", "--add-region", "b", "--newest=1")
+	c.ok(t, "version", "revoke", "g/i/2.0.0", "--reason", "defect")
 	wantRemoved("g/i/2.0.0")
 }
 
@@ -149,15 +153,12 @@ func TestNewSiteGetsTheVersionsThatMatter(t *testing.T) {
 	wantAdded("1.0.5 1.0.6 2.0.0", "g/i", "--dry-run", "--newest", "2")
 	wantAdded("1.0.0", "g/tests", "--dry-run", "--newest", "2")
 	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run", "--newest", "3")
-	// A removal undoes an addition, also if it runs twice, and leaves what the region had before.
-	c.ok(t, "version", "update", "g/i/1.0.2", "--regions", "a,b")
-	for _, selection := range []string{"--released=false", "--released"} {
-		c.ok(t, "replicate", "g/i", "--add-region", "b", "--newest=1", selection)
-		for range 2 {
-			c.ok(t, "replicate", "g/i", "--remove-region", "b", "--allow-removal", "--newest=1", selection)
-		}
-		wantAdded("1.0.1 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")
+	// A removal leaves what an addition has brought along, also if it runs twice.
+	c.ok(t, "replicate", "g/i", "--add-region", "b", "--newest=1", "--released")
+	for range 2 {
+		c.ok(t, "replicate", "g/i", "--remove-region", "b", "--allow-removal", "--newest=1")
 	}
+	wantAdded("1.0.2 1.0.3 2.0.0", "g/i", "--dry-run")
 	c.ok(t, "replicate", "g/i", "--remove-region", "b", "--allow-removal")
 	wantAdded("1.0.1 1.0.4 1.0.5 1.0.6", "g/i", "--dry-run", "--released")
 	wantAdded("1.0.1 1.0.2 1.0.3 1.0.4 1.0.5 1.0.6 2.0.0", "g/i", "--dry-run")

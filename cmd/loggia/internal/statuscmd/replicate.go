@@ -35,8 +35,8 @@ func Replicate(env *cli.Env) *cobra.Command {
 		Short: "Add a region to many versions to fill a new site, or remove it",
 		Long: `Add a region to the versions of a gallery or an image, and wait until it has them. Or remove a region from them.
 Their other regions stay as they are. All versions are selected, unless you give --newest, --released or both.
-A version on a channel brings its rollback target. Revoked versions get no new region, and neither do those that
-retention would remove from it. With --newest, --remove-region undoes --add-region.
+An added version on a channel brings its rollback target. Revoked versions get no new region, and neither do those
+that retention would remove from it. A removal takes no fallbacks: with --newest N, exactly the N highest versions.
 
 A version that a lock, a quota or a role protects is listed as refused. The others are still changed, and the
 command fails. The exit code is 6 if a replication has failed and all others are done.
@@ -51,7 +51,8 @@ Run the same command again to continue after an interruption.`,
 	f := cmd.Flags()
 	add := f.String("add-region", "", "region to add, as REGION[=COUNT[=CLASS]]")
 	remove := f.String("remove-region", "", "region to remove")
-	f.IntVar(&r.Newest, "newest", 0, "select this many of each definition's highest versions, and as many that can be latest")
+	f.IntVar(&r.Newest, "newest", 0,
+		"select this many of each definition's highest versions; an addition also takes as many that can be latest")
 	f.BoolVar(&r.Released, "released", false, "select the versions that latest, channels, rollouts and pins name, and their fallbacks")
 	f.BoolVar(&r.SetDefault, "set-default", false, "also change the images' default regions, which new versions get")
 	f.BoolVar(&r.AllowRemoval, "allow-removal", false, "let --remove-region delete completed replicas")

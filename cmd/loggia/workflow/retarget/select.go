@@ -1,7 +1,6 @@
 package retarget
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -34,11 +33,11 @@ func (p *Plan) selectVersions(ctx context.Context, image v1.Image, versions []v1
 		if r.selectsAll() || higher < r.Newest || r.Released && c.released {
 			plain = append(plain, c)
 		}
-		if unusable(v) == "" {
+		if r.Remove || unusable(v) == "" {
 			higher++
 		}
 	}
-	if r.Remove && r.Newest == 0 { // scripts rely on --released alone leaving the fallbacks in the region
+	if r.Remove { // the region's hosts may rely on the fallbacks
 		return plain, nil
 	}
 
@@ -50,14 +49,7 @@ func (p *Plan) selectVersions(ctx context.Context, image v1.Image, versions []v1
 	case err != nil:
 		return nil, err
 	}
-	if r.Remove && r.Released {
-		r.dropOwnNeeds(needs.Value, versions, channels.Value)
-	}
-	selected := r.selectNeeded(all, plain, needs.Value)
-	if r.Remove {
-		return p.spareEarlier(ctx, all, plain, selected)
-	}
-	return selected, nil
+	return r.selectNeeded(all, plain, needs.Value), nil
 }
 
 func (p *Plan) warnPlainSelection(cause error) {
@@ -95,7 +87,7 @@ func (r Request) selectNeeded(all, plain []*Change, evaluation []v1.VersionNeed)
 		switch {
 		case !exists || !wanted[n.Version]:
 			continue
-		case n.Removed != "" && !r.Remove:
+		case n.Removed != "":
 			c.skip = "retention would remove it: " + n.Removed
 		case !named[c]:
 			c.Note = n.Needed
@@ -103,49 +95,6 @@ func (r Request) selectNeeded(all, plain []*Change, evaluation []v1.VersionNeed)
 		selected = append(selected, c)
 	}
 	return selected
-}
-
-// dropOwnNeeds clears the needs that only the aliases of the request's region have; see isReleased.
-func (r Request) dropOwnNeeds(needs []v1.VersionNeed, versions []v1.Version, channels []v1.Channel) {
-	own, others := map[string]bool{}, map[string]bool{}
-	add := func(region, version string) {
-		if region == r.Target.Name {
-			own[version] = true
-		} else {
-			others[version] = true
-		}
-	}
-	for i, v := range versions {
-		for _, region := range v.LatestIn {
-			add(region, v.Name)
-			add(region, nextLatest(versions[i+1:], region))
-		}
-	}
-	for _, c := range channels {
-		for _, at := range c.Regions {
-			add(at.Name, at.Version)
-			add(at.Name, at.Pending)
-			add(at.Name, at.Previous)
-		}
-	}
-	for i, n := range needs {
-		if own[n.Version] && !others[n.Version] {
-			needs[i].Needed = ""
-		}
-	}
-}
-
-// nextLatest returns the first of the versions that can be latest in a region, or "".
-func nextLatest(versions []v1.Version, region string) string {
-	for _, v := range versions {
-		included := func(t v1.TargetRegion) bool {
-			return t.Name == region && !*cmp.Or(t.ExcludeFromLatest, &v.ExcludeFromLatest)
-		}
-		if v.Revocation == nil && len(v.Imports) == 0 && slices.ContainsFunc(v.TargetRegions, included) {
-			return v.Name
-		}
-	}
-	return ""
 }
 
 // addRollbackTargets adds the versions to which channels would roll back from the wanted ones. A region that serves a
