@@ -35,6 +35,7 @@ type ImportOptions struct {
 func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOptions) (v publish.Result, err error) {
 	cl := p.Client
 	r := o.Request
+	r.AllowLeft = true // checked below, once the version has its signatures
 	target := signing.Name{Gallery: r.Version.Gallery, Image: r.Version.Image, Version: r.Version.Name}
 	if err := b.checkTarget(target, o.DropSignatures); err != nil {
 		return v, err
@@ -55,13 +56,18 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 	if err == nil {
 		v, err = p.Publish(ctx, r)
 	}
-	if err != nil || o.DropSignatures {
+	if err != nil {
 		return v, classify(b.path, err)
 	}
 
-	if err := b.attachSignatures(ctx, cl, target); err != nil {
-		return v, fmt.Errorf("%s/%s/%s is imported, but lacks signatures; import it again to add them: %w",
-			target.Gallery, target.Image, target.Version, err)
+	if !o.DropSignatures {
+		if err := b.attachSignatures(ctx, cl, target); err != nil {
+			return v, fmt.Errorf("%s/%s/%s is imported, but lacks signatures; import it again to add them: %w",
+				target.Gallery, target.Image, target.Version, err)
+		}
+	}
+	if v.Existed {
+		return v, p.CheckNotLeft(ctx, v)
 	}
 	return v, nil
 }

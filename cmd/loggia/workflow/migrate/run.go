@@ -134,7 +134,7 @@ func (m Migration) migrateVersion(ctx context.Context, p *Plan, d *definitionPla
 }
 
 func (m Migration) copyVersion(ctx context.Context, p *Plan, d *definitionPlan, v *versionPlan) error {
-	request := publish.Request{Version: v.request}
+	request := publish.Request{Version: v.request, AllowLeft: true}
 	for _, t := range v.TemporaryDisks {
 		name := v.Name
 		if t.disk.LUN != gallery.LUNOS {

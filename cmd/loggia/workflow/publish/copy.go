@@ -72,9 +72,6 @@ func (o fromVersion) repeat(ctx context.Context, pl plan) (Result, error) {
 	if len(have.Imports) > 0 {
 		return Result{}, unfinishedImport(have)
 	}
-	if err := o.checkNotRolledBack(ctx, have); err != nil {
-		return Result{}, err
-	}
 	want := o.request.Version
 	want.Disks = o.source.Disks
 	if err := checkRepeats(have, want); err != nil {

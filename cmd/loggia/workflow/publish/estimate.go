@@ -31,6 +31,9 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		if err := p.checkSameDisks(ctx, *have, r); err != nil {
 			return v1.Estimate{}, err
 		}
+		if err := p.CheckNotLeft(ctx, Result{Version: *have}); err != nil {
+			return v1.Estimate{}, err
+		}
 		return p.EstimateUpdate(ctx, *have, v1.VersionPatch{})
 	}
 

@@ -103,9 +103,6 @@ func (o fromURL) repeat(ctx context.Context, pl plan) (Result, error) {
 	if hasFailedImport(have) {
 		return Result{}, unfinishedImport(have)
 	}
-	if err := o.checkNotRolledBack(ctx, have); err != nil {
-		return Result{}, err
-	}
 	if len(have.Imports) > 0 {
 		v, err := o.join(ctx, have)
 		return Result{Version: v, Existed: true}, err

@@ -41,6 +41,8 @@ type Request struct {
 	NoDefaults bool
 	// FailIfExists refuses every repeat. A failed import can still be retried or replaced.
 	FailIfExists bool
+	// AllowLeft omits CheckNotLeft, for callers that restore versions and release none.
+	AllowLeft bool
 	// ForLatest says that the caller has turned Version.ExcludeFromLatest off explicitly.
 	ForLatest bool
 	// Definition is created if it is missing. The zero value stands for a generalized Linux V2 x64 image.

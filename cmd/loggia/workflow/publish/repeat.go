@@ -35,6 +35,9 @@ func (p Publisher) ensure(ctx context.Context, r Request, from origin) (Result, 
 			return Result{}, err
 		}
 		result, err := p.createOrRepeat(ctx, r, pl, from)
+		if err == nil && pl.existing != nil && !r.AllowLeft {
+			return result, p.CheckNotLeft(ctx, result)
+		}
 		if err == nil || attempt == maxAttempts || !p.lostRace(ctx, pl, err) {
 			return result, err
 		}

@@ -22,14 +22,14 @@ func (j jobs) testScheduled(t *testing.T) {
 	r.FailIfExists = true
 	j.imported(t, r, j.url("missing"))
 	j.imported(t, r, j.url("1.0.0"))
-	repeat := func(when string, wantPublish, want error) {
+	repeat := func(when string, want error) {
 		t.Helper()
 		local := j.local("8.0.0", "a")
 		local.FailIfExists = r.FailIfExists
 		_, published := j.Publish(j.ctx, local)
 		_, imported := j.Import(j.ctx, r, j.url("1.0.0"))
 		_, copied := j.Copy(j.ctx, r, j.first, v1.Image{})
-		if !errors.Is(published, wantPublish) || !errors.Is(imported, want) || !errors.Is(copied, want) {
+		if !errors.Is(published, want) || !errors.Is(imported, want) || !errors.Is(copied, want) {
 			t.Errorf("%s: publish: %v; import: %v; copy: %v", when, published, imported, copied)
 		}
 	}
@@ -46,28 +46,44 @@ func (j jobs) testScheduled(t *testing.T) {
 		must(j.Client.RollbackChannel(j.ctx, "g", "i", "stable", v1.ChannelRollback{}, client.Precondition{}))
 	}
 
-	repeat("with the flag", gallery.ErrConflict, gallery.ErrConflict)
+	repeat("with the flag", gallery.ErrConflict)
 	r.FailIfExists = false
 	set("1.0.0")
 	rollout := v1.WaveRolloutRequest{Version: "8.0.0", Waves: []string{"100%"}, Soak: "1h"}
 	abort := func() { must(j.Client.AbortRollout(j.ctx, "g", "i", "stable", client.Precondition{})) }
 	for _, end := range []func(){abort, rollBack} {
 		must(j.Client.StartRollout(j.ctx, "g", "i", "stable", rollout, client.Precondition{}))
-		repeat("during a rollout", nil, nil)
+		repeat("during a rollout", nil)
 		end()
-		repeat("after an aborted rollout", nil, gallery.ErrConflict)
+		repeat("after an aborted rollout", gallery.ErrConflict)
 	}
 	set("8.0.0")
 	rollBack()
-	repeat("after a rollback", nil, gallery.ErrConflict)
+	repeat("after a rollback", gallery.ErrConflict)
 	set("8.0.0")
-	repeat("released again", nil, nil)
+	repeat("released again", nil)
 	set("1.0.0")
-	repeat("set to a lower version", nil, gallery.ErrConflict)
+	repeat("set to a lower version", gallery.ErrConflict)
 	rollBack()
-	repeat("after a rollback to it", nil, nil)
+	repeat("after a rollback to it", nil)
+
+	must(j.Publish(j.ctx, j.local("8.0.2", "h")))
+	set("8.0.2")
+	repeat("after a hotfix", gallery.ErrConflict)
+	restored := j.local("8.0.0", "a")
+	if _, err := j.Estimate(j.ctx, restored); !errors.Is(err, gallery.ErrConflict) {
+		t.Errorf("a dry run after a hotfix: %v", err)
+	}
+	restored.AllowLeft = true
+	must(j.Publish(j.ctx, restored))
+	for i := range gallery.MaxChannelHistory {
+		set([]string{"1.0.0", "8.0.2"}[i%2])
+	}
+	repeat("after more moves than the history keeps", gallery.ErrConflict)
+	must(nil, j.Client.DeleteChannel(j.ctx, "g", "i", "stable", client.Precondition{}))
+	must(nil, j.Client.DeleteVersion(j.ctx, "g", "i", "8.0.2", client.Precondition{}))
 	must(j.Client.RevokeVersion(j.ctx, "g", "i", "8.0.0", "defect"))
-	repeat("revoked", gallery.ErrRevoked, gallery.ErrRevoked)
+	repeat("revoked", gallery.ErrRevoked)
 	must(j.Estimate(j.ctx, j.local("8.0.1", "a"))) // its base is revoked
 }
 

@@ -143,7 +143,7 @@ func (d *definitionImport) create(ctx context.Context, entry *catalog.Version, w
 	if entry.Revocation != nil {
 		d.prepareRevoked(entry.Revocation, &want)
 	}
-	request := publish.Request{Version: want, NoDefaults: true, Definition: d.stored}
+	request := publish.Request{Version: want, NoDefaults: true, AllowLeft: true, Definition: d.stored}
 	for _, disk := range entry.Disks {
 		request.SHA256 = request.SHA256 || !disk.SHA256.IsZero()
 		source := d.source(ctx, entry, disk)
