@@ -137,6 +137,8 @@ type RolloutOutcome struct {
 	Version  VersionRef  `cbor:"1,keyasint"`
 	FailedOn ChannelName `cbor:"2,keyasint,omitempty"` // of the last failure, until a rollout on that channel completes
 	Passed   int         `cbor:"3,keyasint,omitempty"` // the most hosts on which it had passed a check when one stopped
+	// SkippedByLatest is set when a rollout that has failed is aborted, and cleared when a channel is set to the version.
+	SkippedByLatest bool `cbor:"4,keyasint,omitempty" since:"20"`
 }
 
 // WaveRecord is what has happened in a wave.

@@ -113,7 +113,7 @@ interface Definition extends Resource {
   gallery: string; osType: string; architecture: string; hyperVGeneration: string; publisher: string; offer: string; sku: string;
   endOfLifeDate?: string; defaultRegions?: Target[]; defaultEncryptionSet?: string; requireEncryption?: boolean;
 }
-interface Target { name: string; regionalReplicaCount?: number; storageAccountType?: string }
+interface Target { name: string; regionalReplicaCount?: number; storageAccountType?: string; excludeFromLatest?: boolean }
 interface Disk { lun: number; size?: number; data?: number; root?: string; sha256?: string }
 interface Version extends Resource {
   gallery: string; image: string; state: string; published: string; endOfLifeDate?: string;

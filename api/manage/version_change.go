@@ -3,6 +3,7 @@ package manage
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,10 @@ func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
 
 	p := &v.Publishing
 	p.ReplicaCount = in.ReplicaCount
-	p.ExcludeFromLatest = in.ExcludeFromLatest
+	p.ExcludeFromLatest = false
+	if in.ExcludeFromLatest {
+		setExclusion(p, true)
+	}
 	p.EndOfLife = time.Time{}
 	assign(&p.EndOfLife, in.EndOfLife)
 	p.StorageClass = cmp.Or(storageClass(in.StorageClass), p.StorageClass)
@@ -83,18 +87,29 @@ func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
 }
 
 func patchVersion(v *gallery.ImageVersion, p v1.VersionPatch) error {
+	if p.ExcludeFromLatest != nil {
+		setExclusion(&v.Publishing, *p.ExcludeFromLatest)
+	}
 	if p.TargetRegions != nil {
 		mergeTargets(&v.Publishing, *p.TargetRegions)
 	}
 	assign(&v.Publishing.ReplicaCount, p.ReplicaCount)
 	assignChoice(&v.Publishing.Priority, p.Priority, priority)
-	assign(&v.Publishing.ExcludeFromLatest, p.ExcludeFromLatest)
 	assign(&v.Publishing.EndOfLife, p.EndOfLife)
 	assign(&v.Safety.AllowDeletionOfReplicatedLocations, p.AllowDeletionOfReplicas)
 	assign(&v.Safety.BlockDeletionBeforeEndOfLife, p.BlockDeletionBeforeEOL)
 	assign(&v.Tags, p.Tags)
 	assign(&v.ImportedFile, (*gallery.ImportedFile)(p.ImportedFile))
 	return nil
+}
+
+// setExclusion sets the version's flag, and clears those of its regions, which would override it.
+func setExclusion(p *gallery.PublishingProfile, excluded bool) {
+	p.ExcludeFromLatest = excluded
+	p.TargetRegions = slices.Clone(p.TargetRegions)
+	for i := range p.TargetRegions {
+		p.TargetRegions[i].ExcludeFromLatest = nil
+	}
 }
 
 // mergeTargets replaces the list of target regions, unless the new one is empty. A region that stays keeps the

@@ -152,6 +152,7 @@ func toVersion(v resource.Version) v1.Version {
 	out.Warnings = append(out.Warnings, v.Placement...)
 	out.RevocationUndone, out.UnconfirmedRegions = v.RevocationUndone, regionStrings(v.UnconfirmedRegions)
 	out.FailedRollout = string(v.FailedRollout)
+	out.SkippedByLatest = v.SkippedByLatest
 	out.Outage = resource.Outage(&v.ImageVersion, v.Regions, v.Revocation != nil)
 	out.LatestIn, out.Channels = toAliases(v.Aliases)
 

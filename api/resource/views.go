@@ -28,6 +28,7 @@ type Version struct {
 	AbortedRollouts    []string             // after a revocation, the channels whose rollouts it has ended
 	FallbackWarnings   []string             // after a revocation
 	FailedRollout      gallery.ChannelName  // on which its rollout has failed
+	SkippedByLatest    bool                 // its rollout has failed, so latest prefers any other version
 }
 
 type Snapshot struct {

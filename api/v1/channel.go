@@ -15,7 +15,7 @@ type Channel struct {
 	Rollout *ActiveRollout `json:"rollout,omitempty"`
 	// AbortedRollout is the version whose rollout the channel's last move or rollback has aborted.
 	AbortedRollout string `json:"abortedRollout,omitempty"`
-	// UndoneRollout is the version of a rollout that was aborted after the channel's last move. A rollback would go further back.
+	// UndoneRollout is the version of a rollout that was aborted after the channel's last move. A rollback then needs If-Match.
 	UndoneRollout string `json:"undoneRollout,omitempty"`
 }
 

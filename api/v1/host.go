@@ -150,6 +150,8 @@ type Rollout struct {
 	ByWanted map[string]HostCounts `json:"byWanted,omitempty"`
 	Regions  map[string]string     `json:"regions,omitempty"` // the version of Wanted for each region that has hosts
 	Waves    *ActiveRollout        `json:"waves,omitempty"`
+	// UndoneRollout is the version of a rollout that was aborted after the channel's last move, unless a revocation did that.
+	UndoneRollout string `json:"undoneRollout,omitempty"`
 }
 
 // Holders counts the hosts that hold a version or an image, including those of other subscriptions and tenants.

@@ -68,6 +68,9 @@ type Version struct {
 	RevocationUndone uint64 `json:"revocationUndone,omitempty"`
 	// FailedRollout is the channel on which the version's rollout has failed. Only its owner is told.
 	FailedRollout string `json:"failedRollout,omitempty"`
+	// SkippedByLatest is read-only: its failed rollout was aborted, so it is latest only where no other version can serve.
+	// Setting a channel to the version ends that.
+	SkippedByLatest bool `json:"skippedByLatest,omitempty"`
 	// Outage is read-only, and set while complete replicas cannot be read. Only its owner is told.
 	Outage *Outage `json:"outage,omitempty"`
 
@@ -98,6 +101,7 @@ type App struct {
 }
 
 // VersionPatch changes the fields that are present. AllowDeletionOfReplicas takes effect in the same write.
+// ExcludeFromLatest also clears the flags of the regions, except those that TargetRegions sets.
 type VersionPatch struct {
 	TargetRegions           *[]TargetRegion    `json:"targetRegions,omitempty"`
 	ReplicaCount            *int               `json:"replicaCount,omitempty"`

@@ -17,13 +17,20 @@ type needs struct {
 	joining  gallery.RegionName // if set, the region that is taken to be a target of every version
 	latest   map[gallery.RegionName]regionLatest
 	channels map[gallery.Version]string // see onChannel
+
+	candidates map[gallery.RegionName][]*gallery.ImageVersion // see preferredTo
 }
 
 // regionLatest holds a region's latest version, and the one that would replace it if it were revoked. Each may be nil.
 type regionLatest struct{ current, fallback *gallery.ImageVersion }
 
 func newNeeds(v *View, image gallery.ImageRef) *needs {
-	return &needs{view: v, image: image, latest: map[gallery.RegionName]regionLatest{}}
+	return &needs{
+		view:       v,
+		image:      image,
+		latest:     map[gallery.RegionName]regionLatest{},
+		candidates: map[gallery.RegionName][]*gallery.ImageVersion{},
+	}
 }
 
 // ServedVersions returns what latest and the channels of a definition name in a region, highest first.
@@ -115,7 +122,7 @@ func (n *needs) rollback(c *gallery.Channel, region gallery.RegionName) (from, t
 func (n *needs) asLatest(row *gallery.ImageVersion) (reason string, arrivesIn gallery.RegionName) {
 	for _, t := range row.Publishing.TargetRegions {
 		latest, fallback := n.latestIn(t.Region)
-		switch higher := latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0; {
+		switch higher := latest == nil || CompareAsLatest(n.view, row, latest) > 0; {
 		case row.Publishing.ExcludedFromLatest(t.Region):
 		case higher && n.view.Revocation(row.Ref) != nil:
 			return "revoked, and not yet replaced in " + string(t.Region), ""
@@ -147,10 +154,21 @@ func (n *needs) latestIn(region gallery.RegionName) (current, fallback *gallery.
 	return l.current, l.fallback
 }
 
+// preferredTo returns the versions that latest prefers to row, which the region must not exclude.
+func (n *needs) preferredTo(row *gallery.ImageVersion, region gallery.RegionName) []*gallery.ImageVersion {
+	candidates, known := n.candidates[region]
+	if !known {
+		candidates = LatestCandidates(n.view, n.image, region)
+		n.candidates[region] = candidates
+	}
+	at, _ := slices.BinarySearchFunc(candidates, row, func(a, b *gallery.ImageVersion) int { return CompareAsLatest(n.view, b, a) })
+	return candidates[:at]
+}
+
 // newerOffered reports whether the consumers of a shared gallery get a newer version than row as latest.
 func (n *needs) newerOffered(row *gallery.ImageVersion, region gallery.RegionName) bool {
-	for newer := range n.view.VersionsOfImageAfter(row.Ref.ImageRef, &row.Ref.Version) {
-		if !newer.Publishing.ExcludedFromLatest(region) && slices.Contains(n.view.OfferedRegions(newer), region) {
+	for _, newer := range n.preferredTo(row, region) {
+		if slices.Contains(n.view.OfferedRegions(newer), region) {
 			return true
 		}
 	}
@@ -165,8 +183,8 @@ func (n *needs) readableIn(row *gallery.ImageVersion, region gallery.RegionName)
 
 // newestReadable reports whether row is the highest candidate for latest that is readable in the region.
 func (n *needs) newestReadable(row *gallery.ImageVersion, region gallery.RegionName) bool {
-	for newer := range n.view.VersionsOfImageAfter(row.Ref.ImageRef, &row.Ref.Version) {
-		if !newer.Publishing.ExcludedFromLatest(region) && n.view.Revocation(newer.Ref) == nil && n.readableIn(newer, region) {
+	for _, newer := range n.preferredTo(row, region) {
+		if n.view.Revocation(newer.Ref) == nil && n.readableIn(newer, region) {
 			return false
 		}
 	}

@@ -112,22 +112,6 @@ func (v *View) resolveChannel(image gallery.ImageRef, name gallery.ChannelName, 
 	return nil, errNotInRegion("channel %s has no complete version in %s", name, cmp.Or(region, "any region"))
 }
 
-// latest returns the highest version, other than except, that a region can serve and does not exclude.
-func (v *View) latest(image gallery.ImageRef, region gallery.RegionName, audience Audience,
-	except *gallery.ImageVersion) *gallery.ImageVersion {
-	for next := range v.iterate(versions.name, "id", imageKey(image), true) {
-		row := next.(*gallery.ImageVersion)
-		eligible := func(t gallery.TargetRegion) bool {
-			return (region == "" || t.Region == region) && !row.Publishing.ExcludedFromLatest(t.Region) &&
-				v.servable(row, t.Region, audience)
-		}
-		if row != except && slices.ContainsFunc(row.Publishing.TargetRegions, eligible) && v.Withheld(row.Ref, audience) == nil {
-			return row
-		}
-	}
-	return nil
-}
-
 // servable reports whether a region has every disk of a version, in a form that the audience can get.
 func (v *View) servable(row *gallery.ImageVersion, region gallery.RegionName, audience Audience) bool {
 	return (audience != Consumer || !row.Encrypted()) && (!audience.isFeed() || v.FeedDigests(row.Ref).Complete()) &&

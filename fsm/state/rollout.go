@@ -91,6 +91,22 @@ func (q RolloutQueries) Unproven(ref gallery.VersionRef) bool {
 	})
 }
 
+// Undone returns a channel's last rollout if it came to nothing: it was aborted, and the channel has not been set or rolled
+// back since. An abort that such a change caused does not count.
+func (q RolloutQueries) Undone(c *gallery.Channel) *gallery.Rollout {
+	r := q.Of(c.Image, c.Name)
+	if r == nil || r.State != gallery.RolloutAborted || r.Cause == gallery.RolloutByMove || r.Cause == gallery.RolloutByRollback {
+		return nil
+	}
+	movedSince := func(m gallery.ChannelMove) bool {
+		return (m.Action == gallery.ChannelActionSet || m.Action == gallery.ChannelActionRollback) && m.Time.After(r.Updated)
+	}
+	if slices.ContainsFunc(c.History, movedSince) {
+		return nil
+	}
+	return r
+}
+
 // FallbackOrder returns a channel's stack as the revocation of a version leaves it: the unproven versions below that one
 // come last.
 func (q RolloutQueries) FallbackOrder(stack []gallery.ChannelEntry, revoked gallery.VersionRef) []gallery.ChannelEntry {

@@ -107,7 +107,7 @@ func summarize(v *state.View, row *gallery.ImageVersion, status v1.VersionStatus
 		Name:         status.Name,
 		Size:         status.Size,
 		Published:    row.Created,
-		Excluded:     row.Publishing.ExcludeFromLatest,
+		Excluded:     len(row.Publishing.TargetRegions) > 0 && row.Publishing.ExcludedEverywhere(),
 		Error:        cmp.Or(status.LastError, status.Reason),
 		Cells:        []console.Cell{},
 		Regions:      len(status.Regions),

@@ -53,12 +53,3 @@ func failedRegions(v *state.View, r *gallery.Rollout) (regions []string) {
 	}
 	return regions
 }
-
-// Undone reports whether the last attempt to release on a channel came to nothing: its rollout r was aborted, and the
-// channel has not been set or rolled back since. An abort that such a change caused does not count. r may be nil.
-func Undone(c *gallery.Channel, r *gallery.Rollout) bool {
-	return r != nil && r.State == gallery.RolloutAborted && r.Cause != gallery.RolloutByMove && r.Cause != gallery.RolloutByRollback &&
-		!slices.ContainsFunc(c.History, func(m gallery.ChannelMove) bool {
-			return (m.Action == gallery.ChannelActionSet || m.Action == gallery.ChannelActionRollback) && m.Time.After(r.Updated)
-		})
-}

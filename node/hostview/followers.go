@@ -37,6 +37,8 @@ func (f *Fleet) rollouts(sub gallery.SubscriptionID, q Query) []v1.Rollout {
 					ByWanted: map[string]v1.HostCounts{},
 					Regions:  map[string]string{},
 					Waves:    Active(n.rollout),
+
+					UndoneRollout: n.undone,
 				}
 			}
 			r = rollouts[text]

@@ -2,7 +2,6 @@ package hostview
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"loggia/fsm/state"
@@ -24,6 +23,7 @@ type name struct {
 	exists      bool // so does the channel, if it names one
 	followed    state.Followed
 	rollout     *gallery.Rollout // the active one, or nil
+	undone      string           // see v1.Rollout.UndoneRollout
 	releases    map[releaseKey]release
 }
 
@@ -56,6 +56,12 @@ func (f *Fleet) name(sub gallery.SubscriptionID, follow string) *name {
 	n.exists = n.imageExists && (channel == "" || f.view.Channel(n.followed.Image, channel) != nil)
 	if r := state.Rollouts(f.view).Of(n.followed.Image, channel); r.Active() && n.followed.Audience == state.Owner {
 		n.rollout = r
+	}
+	if c := f.view.Channel(n.followed.Image, channel); c != nil && n.followed.Audience == state.Owner {
+		// Whoever revokes a version goes on to wait until the hosts have left it.
+		if r := state.Rollouts(f.view).Undone(c); r != nil && r.Cause != gallery.RolloutByRevocation {
+			n.undone = r.Version.String()
+		}
 	}
 	f.names[nameKey{sub, follow}] = n
 	return n
@@ -140,13 +146,13 @@ func (f *Fleet) channelTarget(c *gallery.Channel, region gallery.RegionName, aud
 	return nil
 }
 
-// incomingLatest returns the highest version above the present latest that is being replicated to a region, or "".
+// incomingLatest returns the version that will replace the present latest once it is replicated to a region, or "".
 func (f *Fleet) incomingLatest(n state.Followed, region gallery.RegionName, present *gallery.ImageVersion) string {
-	for _, row := range slices.Backward(f.view.Versions(n.Image)) {
+	for _, row := range state.LatestCandidates(f.view, n.Image, region) {
 		if row == present {
 			break
 		}
-		if f.visible(row, n.Audience) && len(row.Imports) == 0 && targets(row, region) && !row.Publishing.ExcludedFromLatest(region) {
+		if f.visible(row, n.Audience) && len(row.Imports) == 0 && targets(row, region) {
 			return row.Ref.Version.String()
 		}
 	}

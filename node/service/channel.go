@@ -58,7 +58,7 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 	endedByLastChange := rollout != nil && rollout.ETag == c.ETag
 	if endedByLastChange && (rollout.Cause == gallery.RolloutByMove || rollout.Cause == gallery.RolloutByRollback) {
 		out.AbortedRollout = rollout.Version.String()
-	} else if hostview.Undone(c, rollout) {
+	} else if state.Rollouts(v).Undone(c) != nil {
 		out.UndoneRollout = rollout.Version.String()
 	}
 

@@ -294,7 +294,7 @@ func publicVersion(v *state.View, row *gallery.ImageVersion, region gallery.Regi
 		Published:         row.Created,
 		EndOfLife:         row.Publishing.EndOfLife,
 		Regions:           v.OfferedRegions(row),
-		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region),
+		ExcludeFromLatest: state.ExcludedInEffect(v, row, region, state.Consumer),
 		Aliases:           aliases,
 		RevocationUndone:  state.RevocationUndone(v, row.Ref),
 	}

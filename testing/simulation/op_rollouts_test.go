@@ -374,6 +374,14 @@ func (s *sim) stallRollout(g galleryState) {
 		return err
 	})
 	r.steer("abort", (*client.Client).AbortRollout)
+	s.write(request{by: g.owner.user, what: "roll back after the abort", refused: refusals{gallery.ErrConflict, gallery.ErrLocked},
+		do: func(ctx context.Context, c *session) error {
+			_, err := c.RollbackChannel(ctx, g.name, "os", "stable", v1.ChannelRollback{}, client.Precondition{})
+			return err
+		}})
+	if latest := s.latestIn(r.canary.region)[g.String()+"/os"]; plan.Deadline != "" && latest == r.next.name {
+		s.violate(released, "%s is latest in %s, although its rollout has failed", r.next, r.canary.region)
+	}
 }
 
 // promoteRollout takes a rollout through soaks that would outlast the run, with faults in between. A promotion must start one

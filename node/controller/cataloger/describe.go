@@ -137,6 +137,9 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 	for _, t := range row.Publishing.TargetRegions {
 		out.Regions = append(out.Regions, catalog.Region{Name: t.Region, ExcludeFromLatest: t.ExcludeFromLatest})
 	}
+	if state.SkippedByLatest(v, row.Ref) {
+		describeSkip(v, row, out)
+	}
 	if set := v.EncryptionSetOfDomain(domainOf(disks)); set != nil {
 		out.EncryptionSet = set.Ref.Name
 	}
@@ -163,6 +166,18 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 		out.Deleted = deleted.Deleted
 	}
 	return out
+}
+
+// describeSkip records as an exclusion that latest skips a version after a failed rollout. A catalog has no rollouts, and
+// a rescue, an import and a takeover all heed the flags.
+func describeSkip(v *state.View, row *gallery.ImageVersion, out *catalog.Version) {
+	out.ExcludeFromLatest = true
+	for i, r := range out.Regions {
+		out.Regions[i].ExcludeFromLatest = nil
+		if !state.ExcludedInEffect(v, row, r.Name, state.Owner) {
+			out.Regions[i].ExcludeFromLatest = new(false)
+		}
+	}
 }
 
 // describeDisks returns the catalog's description of a version's disks, or nil if the version still lacks a disk.

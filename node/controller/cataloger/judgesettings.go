@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/catalog"
 )
@@ -94,8 +95,21 @@ func (j *judge) compare(rec record) (c comparison, exists bool) {
 		c.own = source{version: c.version}.entry(j.view)
 		c.etag = c.version.ETag
 		c.later.Version = j.alignRegions(*rec.version, c.own.Version)
+		if state.SkippedByLatest(j.view, c.version.Ref) { // the entries then show an effect, which no patch changes
+			c.own.Version = withoutExclusions(*c.own.Version)
+			c.later.Version = withoutExclusions(*c.later.Version)
+		}
 	}
 	return c, name != nil
+}
+
+func withoutExclusions(v catalog.Version) *catalog.Version {
+	v.ExcludeFromLatest = false
+	v.Regions = slices.Clone(v.Regions)
+	for i := range v.Regions {
+		v.Regions[i].ExcludeFromLatest = nil
+	}
+	return &v
 }
 
 // alignRegions returns a later entry whose regions differ from own's only if that has an effect. It sorts own's regions.
@@ -107,7 +121,7 @@ func (j *judge) alignRegions(later catalog.Version, own *catalog.Version) *catal
 		excluded := later.ExcludedIn(r.Name)
 		r.ExcludeFromLatest = nil
 		i, found := slices.BinarySearchFunc(own.Regions, r, byName)
-		if excluded != later.ExcludeFromLatest || found && own.Regions[i].ExcludeFromLatest != nil { // a patch cannot remove an override
+		if excluded != later.ExcludeFromLatest || found && own.Regions[i].ExcludeFromLatest != nil { // a list of regions removes no override
 			r.ExcludeFromLatest = &excluded
 		}
 		if !j.wasRemoved(r.Name) {

@@ -115,10 +115,7 @@ func (b *backlog) load(disk gallery.DiskID) {
 			continue
 		}
 		b.seen[image] = true
-		candidates := slices.DeleteFunc(b.view.Versions(image), func(row *gallery.ImageVersion) bool {
-			return row.Publishing.ExcludedFromLatest(b.region)
-		})
-		slices.Reverse(candidates)
+		candidates := state.LatestCandidates(b.view, image, b.region)
 		b.addAlias(candidates, b.view.Latest(b.region, image))
 		for _, c := range b.view.Channels(image) {
 			candidates = nil

@@ -115,7 +115,8 @@ export function rollBack(channel) {
       fieldset('Regions', 'With none selected, the channel moves back wherever it points to the version that was promoted last.',
         namePicker(regions, [])),
     ],
-    command: (values) => cli('channel', 'rollback', channelName(channel), regionsFlag(pickedNames(regions, values))),
+    command: (values) => cli('channel', 'rollback', channelName(channel), regionsFlag(pickedNames(regions, values)),
+      Boolean(channel.undoneRollout) && '--from=VERSION'),
     run: async (values) => unchangedNotice(channel,
       await v1(`${channelPath(channel)}/rollback`, { method: 'POST', etag: channel.etag, body: { regions: pickedNames(regions, values) } })),
   });

@@ -10,6 +10,7 @@ import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
 import { button, copyable, detail, errorNotice, notice, time, warnings } from '../lib/widgets.js';
 import { holdersNotice } from './holders.js';
 import { changedEndOfLife, endOfLifeField, endOfLifeFlag } from './image-actions.js';
+import { exclusions } from './version-badges.js';
 import { abortNotice } from './rollout-actions.js';
 
 /** @param {Version} version @param {Replica[]} replicas @param {Can} can */
@@ -23,7 +24,8 @@ export function versionActions(version, replicas, can) {
       button('Edit regions', async () => (await import('./version-regions.js')).editRegions(version)),
       running && button('Pause', () => steer(version, 'Pause')),
       replicas.some((replica) => replica.paused) && button('Resume', () => steer(version, 'Resume')),
-      button(version.excludeFromLatest ? 'Include in latest' : 'Exclude from latest', () => toggleLatest(version)),
+      exclusions(version).includes(false) && button('Exclude from latest', () => setExclusion(version, true)),
+      exclusions(version).includes(true) && button('Include in latest', () => setExclusion(version, false)),
     ],
     can(versionAction(version.image, 'revoke/action')) &&
       (version.revocation ? button('Undo revocation', () => undoRevocation(version)) : button('Revoke', () => revoke(version), 'danger')),
@@ -45,12 +47,11 @@ function steer(version, verb) {
   });
 }
 
-/** @param {Version} version */
-function toggleLatest(version) {
-  const exclude = !version.excludeFromLatest;
+/** @param {Version} version @param {boolean} exclude */
+function setExclusion(version, exclude) {
   confirmAction({
     title: exclude ? `Exclude ${versionName(version)} from latest` : `Include ${versionName(version)} in latest`,
-    text: 'In each region, latest is the highest complete version that is not excluded. A setting for a region takes precedence.',
+    text: 'In each region, latest is the highest complete version that is not excluded. This applies to all regions.',
     verb: exclude ? 'Exclude' : 'Include',
     command: () => cli('version', 'update', versionName(version), `--exclude-from-latest=${exclude}`),
     preview: async () => {

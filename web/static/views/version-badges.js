@@ -2,6 +2,10 @@ import { h } from '../lib/dom.js';
 import { ago, isPast, number } from '../lib/format.js';
 import { badge, detail } from '../lib/widgets.js';
 
+/** Whether latest excludes the version, for each of its regions. A region's own flag wins. @param {Version} version */
+export const exclusions = ({ targetRegions, excludeFromLatest = false }) =>
+  targetRegions?.length ? targetRegions.map((target) => target.excludeFromLatest ?? excludeFromLatest) : [excludeFromLatest];
+
 /** @param {{failedRollout?: string}} version */
 export const failedRolloutBadge = ({ failedRollout }) => failedRollout && badge('bad', `rollout failed on ${failedRollout}`);
 

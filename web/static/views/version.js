@@ -13,7 +13,7 @@ import { hostResults } from './holders.js';
 import { loadLocks, locksCard } from './locks.js';
 import { signaturesCard } from './signatures.js';
 import { createDownloadURL, versionActions } from './version-actions.js';
-import { aliasBadge, stateBadges } from './version-badges.js';
+import { aliasBadge, exclusions, stateBadges } from './version-badges.js';
 
 /** @typedef {Replica & {region: string}} RegionalReplica */
 
@@ -67,7 +67,7 @@ export function badges(version, signatures, locks = []) {
   return [
     version.latestIn && aliasBadge('latest', version.latestIn.length, targets),
     version.channels?.map(({ name, regions }) => aliasBadge(name, regions.length, targets)),
-    stateBadges({ excluded: version.excludeFromLatest, revoked: Boolean(version.revocation), encrypted: version.encrypted,
+    stateBadges({ excluded: exclusions(version).every(Boolean), revoked: Boolean(version.revocation), encrypted: version.encrypted,
       signed: signatures.length > 0, locked: locks.length > 0, failedRollout: version.failedRollout, endOfLife: version.endOfLifeDate }),
   ];
 }

@@ -38,7 +38,7 @@ func VersionTable(list ...v1.Version) output.Table {
 		latest := Abbreviate(v.LatestIn)
 		if len(v.LatestIn) > 1 && len(v.LatestIn) == len(v.TargetRegions) {
 			latest = "all"
-		} else if latest == "" && (v.ExcludeFromLatest || v.Revocation != nil) {
+		} else if latest == "" && (v.ExcludedEverywhere() || v.SkippedByLatest || v.Revocation != nil) {
 			latest = "excluded"
 		}
 		if v.Outage != nil { // the state is then the widest column, and the one that matters
@@ -167,8 +167,13 @@ func versionDetails(v v1.Version) (t output.Table) {
 	t.Detail("Home region", v.Location)
 	t.Detail("Regions", strings.ReplaceAll(TargetText(v.TargetRegions), ",", ", "))
 	latest := cmp.Or(strings.Join(v.LatestIn, ", "), "no region")
-	if v.ExcludeFromLatest {
+	switch {
+	case v.ExcludedEverywhere():
 		latest += " (excluded from latest)"
+	case slices.ContainsFunc(v.TargetRegions, func(t v1.TargetRegion) bool { return v.ExcludedIn(t.Name) }):
+		latest += " (excluded from latest in some regions)"
+	case v.SkippedByLatest:
+		latest += " (latest prefers other versions, until a channel is set to this one)"
 	}
 	t.Detail("Latest in", latest)
 

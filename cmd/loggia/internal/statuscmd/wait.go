@@ -61,7 +61,8 @@ With --hosts, wait until the hosts that follow a channel have its version and no
 host fails or cannot get the version in its region, if the channel moves again, or if its version is not --version.
 It is 3 if no host matches. Hosts that are offline when the wait begins are left out, unless they have the version or
 return. If the regions have different versions, --percent applies to each version. Pinned hosts are left out.
-If the channel has a rollout, the command first waits for its end, and exits with 6 if it halts or is aborted.`,
+If the channel has a rollout, the command first waits for its end, and exits with 6 if it halts or is aborted.
+After an abort, it exits with 6 until the channel's next move, unless --version names the old version.`,
 		Example: "  loggia wait prod/debian/stable --hosts --version 1.2.0 --label ring=canary --timeout 1h",
 	}
 	f := cmd.Flags()

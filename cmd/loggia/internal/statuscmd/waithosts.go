@@ -78,6 +78,10 @@ func (g hostGoal) check(cmd *cobra.Command, name string) error {
 // checkVersion fails unless --version is released for the hosts. Regions that a staged move of a channel has left out
 // may keep another version, and are returned.
 func (g hostGoal) checkVersion(r v1.Rollout) (others []string, err error) {
+	if g.version == "" && r.UndoneRollout != "" { // hosts that have returned to the old version are no release
+		return nil, someFailed(fmt.Sprintf("the rollout of %s was aborted; see loggia rollout status %s, "+
+			"or wait for the hosts' return with --version %s", r.UndoneRollout, r.Follow, strings.Join(r.Wanted, " or ")))
+	}
 	if g.version == "" {
 		return nil, nil
 	}
@@ -203,9 +207,6 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				if n := rollout.Counts.Duplicate; n > 0 {
 					ui.Warnf("several machines share the credential of %d of the hosts, and only one of them was waited for; "+
 						"see loggia host list %s --state duplicate", n, query.Image)
-				}
-				if g.version == "" {
-					warnOfAbort(ctx, ui, cl, rollout.Follow)
 				}
 				return ui.Print(rollout, output.Table{})
 			default:

@@ -102,17 +102,6 @@ func checkNotAborted(ctx context.Context, cl *client.Client, channel, version st
 	return someFailed(fmt.Sprintf("the rollout of %s was aborted; see loggia rollout status %s", version, channel))
 }
 
-// warnOfAbort keeps hosts that have returned to the old version from looking like a release. It ignores errors, since the
-// name need not be a channel with a rollout.
-func warnOfAbort(ctx context.Context, ui *output.Printer, cl *client.Client, channel string) {
-	galleryName, image, name := gallery.SplitFollow(channel)
-	if r, _ := cl.WaveRollout(ctx, galleryName, string(image), name); r.State == v1.RolloutAborted {
-		if c, _ := cl.Channel(ctx, galleryName, string(image), name); c.ETag == r.ETag && slices.Contains(r.Aborted, r.Version) {
-			ui.Warnf("the rollout of %s was aborted: %s; pass --version to fail unless the hosts have that version", r.Version, r.Note)
-		}
-	}
-}
-
 func waveLine(r v1.WaveRollout) string {
 	w := r.Waves[r.Wave-1]
 	return strings.TrimSuffix(fmt.Sprintf("%s: wave %d of %d (%s) is %s: %d of %d ready, %d failed; %s",

@@ -220,8 +220,8 @@ of those regions back by one version. Run the command again to go back further.
 If that version is revoked, the channel has already fallen back. The rollback then only takes the revoked version
 off the channel, and warns that hosts keep their version. If the channel has a rollout, the rollback only aborts that.
 
-After a rollout was aborted, a rollback also leaves the version before it. It then warns, and asks on a terminal.
-In scripts, pass --from, which is safe to repeat.`,
+After a rollout was aborted, a rollback would remove the version before it. It therefore exits with 5 without --from,
+until the channel's next move. In scripts, always pass --from, which is safe to repeat.`,
 		Args:    cobra.ExactArgs(1),
 		Example: "  loggia channel rollback prod/debian/stable --from 1.2.0",
 	}
@@ -230,6 +230,7 @@ In scripts, pass --from, which is safe to repeat.`,
 	precondition := addChannelETagFlag(cmd)
 	from := cmd.Flags().String("from", "", "change nothing unless the channel serves or rolls out this version")
 	output.AddYesFlag(cmd)
+	_ = cmd.Flags().MarkDeprecated("yes", "a rollback never asks; after an aborted rollout, use --from") // the flag exists
 	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if number, err := gallery.ParseVersion(*from); err == nil {
 			*from = number.String()
@@ -250,10 +251,11 @@ func rollBack(cmd *cobra.Command, ui *output.Printer, cl *client.Client, n []str
 	before, err := cl.Channel(cmd.Context(), n[0], n[1], n[2])
 	switch {
 	case from == "" && before.UndoneRollout != "":
-		ui.Warnf("the rollout of %s is already aborted, so a rollback also takes the version before it off the channel; "+
-			"pass --from VERSION to name the one to leave", before.UndoneRollout)
-		if err := ui.Confirm(cmd, "Roll back further?"); err != nil {
-			return err
+		return &gallery.Error{
+			Kind:     gallery.ErrConflict,
+			Resource: strings.Join(n, "/"),
+			Message: fmt.Sprintf("the rollout of %s is already aborted, so a rollback would remove the version before it; "+
+				"to do that, name that version with --from (see loggia channel list)", before.UndoneRollout),
 		}
 	case from == "": // the caller may be allowed only to move the channel
 	case err != nil:

@@ -159,7 +159,7 @@ func (r imageReleases) latestPositions() (positions []position) {
 			case p.served != "":
 			case slices.Contains(v.LatestIn, target.Name):
 				p.served = v.Name
-			case *cmp.Or(target.ExcludeFromLatest, &v.ExcludeFromLatest):
+			case v.ExcludedIn(target.Name), v.SkippedByLatest:
 			case v.Revocation != nil:
 				p.revoked = cmp.Or(p.revoked, v.Name)
 			default:

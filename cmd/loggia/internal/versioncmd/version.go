@@ -53,7 +53,7 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 
 	f := cmd.Flags()
 	f.StringSliceVar(&regions, "regions", nil, "replace the target regions: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
-	f.BoolVar(&exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	f.BoolVar(&exclude, "exclude-from-latest", false, "skip this version when resolving latest, in all regions (=false includes it in all)")
 	f.BoolVar(&allow, "allow-removal", false,
 		"let this command remove regions that have completed replicas (=false clears a permission stored in the version)")
 	f.BoolVar(&block, "block-deletion-before-end-of-life", false, "block deletion until the end-of-life date")
@@ -124,6 +124,9 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 			v, err = cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
 			return err
 		})
+		if err == nil && p.ExcludeFromLatest != nil {
+			v, err = alignRegionalFlags(cmd.Context(), cl, v)
+		}
 		if err != nil {
 			return explainRemoval(err)
 		}

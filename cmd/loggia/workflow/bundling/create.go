@@ -57,6 +57,9 @@ func Prepare(ctx context.Context, cl *client.Client, o CreateOptions) (_ *Export
 	if e.Description, err = describe(v, image); err != nil {
 		return nil, err
 	}
+	if e.Settings.ExcludeFromLatest, err = excludedFromLatest(ctx, cl, v); err != nil {
+		return nil, err
+	}
 	if err := e.addSignatures(ctx, cl, o); err != nil {
 		return nil, err
 	}

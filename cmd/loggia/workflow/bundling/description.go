@@ -208,14 +208,14 @@ func (d Description) CheckOwnName(policy signing.Policy) error {
 	}
 }
 
-// describe returns the description of a version without its base and signatures.
+// describe returns the description of a version without its base, its signatures and its exclusion from latest.
 func describe(v v1.Version, image v1.Image) (Description, error) {
 	d := Description{
 		Name:       nameOf(v),
 		Published:  v.Published,
 		Encrypted:  isEncrypted(v),
 		Definition: describeDefinition(image),
-		Settings:   Settings{ExcludeFromLatest: v.ExcludeFromLatest, EndOfLife: v.EndOfLife, Tags: v.Tags},
+		Settings:   Settings{EndOfLife: v.EndOfLife, Tags: v.Tags},
 	}
 	if a := v.App; a != nil {
 		d.App = &App{

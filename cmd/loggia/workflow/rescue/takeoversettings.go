@@ -166,7 +166,15 @@ func (w settingsWriter) writeVersion(ctx context.Context, m members) error {
 	if err := m.decode(&e); err != nil {
 		return err
 	}
-	stored, err := w.cl.PatchVersion(ctx, w.names[0], w.names[1], w.names[2], versionPatch(m, &e), w.unchanged)
+	patch := versionPatch(m, &e)
+	if patch.ExcludeFromLatest != nil && patch.TargetRegions == nil { // the patch would clear the flags of the regions
+		have, err := w.cl.CurrentVersion(ctx, w.names[0], w.names[1], w.names[2])
+		if err != nil {
+			return err
+		}
+		patch.TargetRegions = &have.TargetRegions
+	}
+	stored, err := w.cl.PatchVersion(ctx, w.names[0], w.names[1], w.names[2], patch, w.unchanged)
 	if actions := changedList(m, "customActions", e.Actions); err == nil && actions != nil {
 		err = w.patch(ctx, stored.ID, map[string]customActions{"publishingProfile": {*actions}})
 	}

@@ -21,7 +21,7 @@ type Request struct {
 	Target  v1.TargetRegion // with a canonical name; settings that it omits are kept
 	Remove  bool
 
-	Newest   int  // the highest versions of each definition, and the highest that can be latest
+	Newest   int  // the highest versions of each definition, and for an addition the highest that can be latest
 	Released bool // the versions that latest, channels, rollouts and pins need
 
 	AllowRemoval bool
@@ -160,22 +160,13 @@ func (p *Plan) readDefinition(ctx context.Context, image v1.Image) error {
 // model returns the version whose regions an image's defaults start with: the highest release, or else the highest version.
 func model(versions []v1.Version) v1.Version {
 	usable := func(v v1.Version) bool { return unusable(v) == "" }
-	release := func(v v1.Version) bool { return usable(v) && !excludedEverywhere(v) }
+	release := func(v v1.Version) bool { return usable(v) && !v.ExcludedEverywhere() && !v.SkippedByLatest }
 	for _, fits := range []func(v1.Version) bool{release, usable, func(v1.Version) bool { return true }} {
 		if i := slices.IndexFunc(versions, fits); i >= 0 {
 			return versions[i]
 		}
 	}
 	return v1.Version{}
-}
-
-func excludedEverywhere(v v1.Version) bool {
-	return !slices.ContainsFunc(v.TargetRegions, func(t v1.TargetRegion) bool {
-		if t.ExcludeFromLatest != nil {
-			return !*t.ExcludeFromLatest
-		}
-		return !v.ExcludeFromLatest
-	})
 }
 
 // unusable returns why nobody could read a version in a new region, or "".

@@ -93,6 +93,9 @@ func clusterSetVersion(e *apply.Entry, c *command.ClusterSetVersion) (*apply.Non
 		if row.Version < feature.LeaseHistory && c.Version >= feature.LeaseHistory {
 			row.LeasesSince = e.Index()
 		}
+		if row.Version < feature.SkippedFailures && c.Version >= feature.SkippedFailures {
+			releases.SkipEarlierFailures(e.Tx)
+		}
 		row.Version = c.Version
 		return nil
 	})

@@ -38,16 +38,19 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 		if len(regions) == 0 {
 			forgetAbort(e.Tx, c.Image, c.Name, *c.Version)
 		}
+		setSkipped(e.Tx, gallery.VersionRef{ImageRef: c.Image, Version: *c.Version}, false)
 
 		moved := changeStacks(&row, regions, func(stack channelStack) channelStack {
 			return append(channelStack{{Version: *c.Version, Index: e.Index()}}, withoutVersion(stack, *c.Version)...)
 		})
 		if moved {
 			trimStacks(e.View, &row)
-			recordChannelMove(e, &row, gallery.ChannelActionSet, *c.Version, regions)
 		} else { // a repeated request must not change which version was set last
 			row.Default = old.Default
 			row.Regional = old.Regional
+		}
+		if moved || undoneRollout(e, old) != nil { // after an abort, the old version can be released again
+			recordChannelMove(e, &row, gallery.ChannelActionSet, *c.Version, regions)
 		}
 	}
 
@@ -135,6 +138,10 @@ func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, e
 	if abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByRollback) {
 		putChannel(e, &row) // the rollout was the last release, so the channel's own version stays
 		return nil, nil
+	}
+
+	if err := checkRollbackAfterAbort(e, old, c.If); err != nil {
+		return nil, err
 	}
 
 	withdrawn := versionsToWithdraw(e.View, old, regions)

@@ -37,6 +37,11 @@ func channelRestore(e *apply.Entry, c *command.ChannelRestore) (*apply.None, err
 	if moved && len(row.Default) > 0 {
 		forgetAbort(e.Tx, c.Image, c.Name, row.Default[0].Version)
 	}
+	for _, region := range e.Regions() {
+		for _, entry := range pushedSince(old.Stack(region.Name), row.Stack(region.Name)) {
+			setSkipped(e.Tx, gallery.VersionRef{ImageRef: c.Image, Version: entry.Version}, false)
+		}
+	}
 	if _, err := dropUnsigned(e, &row); err != nil {
 		return nil, err
 	}
@@ -45,6 +50,13 @@ func channelRestore(e *apply.Entry, c *command.ChannelRestore) (*apply.None, err
 }
 
 func top(stack channelStack) channelStack { return stack[:min(len(stack), 1)] }
+
+// pushedSince returns the entries of a later stack to which the channel must have been set after it had the earlier one.
+func pushedSince(earlier, later channelStack) channelStack {
+	return slices.DeleteFunc(slices.Clone(later), func(x gallery.ChannelEntry) bool {
+		return slices.ContainsFunc(earlier, func(y gallery.ChannelEntry) bool { return x.Version == y.Version })
+	})
+}
 
 // pushIndexes returns a ChannelEntry.Index for each version, from which a rollback tells which one was set last. A version
 // that lies below another in some region counts as set before it. All count as set since the last recovery.

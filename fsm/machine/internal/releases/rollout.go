@@ -295,6 +295,9 @@ func recordOutcome(tx *state.Tx, r *gallery.Rollout) {
 	} else if r.State == gallery.RolloutCompleted && outcome.FailedOn == r.Channel {
 		outcome.FailedOn = ""
 	}
+	if r.State == gallery.RolloutAborted && outcome.FailedOn == r.Channel && apply.Knows(tx.View, feature.SkippedFailures) {
+		outcome.SkippedByLatest = true
+	}
 	state.Put(tx, &outcome)
 	if !r.Active() {
 		hosts, pinned := rollouts.Hosts(r)
