@@ -75,7 +75,7 @@ func TestRetentionAndNewSitesFollowTheLatestThatSkips(t *testing.T) {
 			t.Errorf("1.0.%d: got %+v, want %s", patch, d, want)
 		}
 	}
-	if needs := state.VersionNeeds(v, v.Image(debian), "b", r.now); needs[1].Needed == "" {
+	if needs := state.VersionNeeds(v, v.Image(debian), "b", r.now); needs[1].Needed == "" || needs[1].Rank != 1 {
 		t.Errorf("a new site does not need 1.0.2: %+v", needs)
 	}
 	if !state.ExcludedInEffect(v, v.Version(versionRef(3)), "a", state.Consumer) {

@@ -11,7 +11,7 @@ import (
 type VersionNeed struct {
 	Version gallery.Version
 	// Rank is the position among the newest versions, as retention counts them, from 1. It is 0 for a version that all its
-	// regions exclude from latest, unless the definition has no other.
+	// regions exclude from latest, unless the definition has no other. One that latest skips takes no other's position.
 	Rank         int
 	Needed       string            // why latest, a channel, a rollout or a pin needs it, or ""
 	RollbackFrom []gallery.Version // the versions from which a channel of the region would roll back to it
@@ -47,7 +47,7 @@ func VersionNeeds(v *View, image *gallery.Image, region gallery.RegionName, now 
 			need.Rank = above[class] + 1
 		}
 		for class := range classCount {
-			if r.countsFor(class, row) {
+			if r.countsFor(class, row) && !SkippedByLatest(v, row.Ref) {
 				above[class]++
 			}
 		}
