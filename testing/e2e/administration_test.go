@@ -53,7 +53,7 @@ func TestAdministration(t *testing.T) {
 		s.says(t, "gallery show copied", 3)
 		apply := "apply -f " + file(t, "{subscription: copies, galleries: {copied: }}")
 		s.says(t, apply+" --subscription copies --prune", 0, "No changes")
-		s.says(t, apply+" --subscription=", 2, "remove one of them")
+		s.says(t, apply+" --subscription=", 2, "--subscription is empty")
 	})
 	t.Run("names with slashes", func(t *testing.T) {
 		s.says(t, "gallery delete prod/images/db/versions/1.0.0", 2)

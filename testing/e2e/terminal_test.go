@@ -3,6 +3,7 @@ package e2e
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -50,12 +51,17 @@ func (u user) atTerminal(t *testing.T, line, answer string, code int, texts ...s
 // atTerminalOf is atTerminal with a width. A terminal with 0 columns does not tell its size.
 func (u user) atTerminalOf(t *testing.T, columns int, line, answer string, code int, texts ...string) string {
 	t.Helper()
+	return onTerminal(t, u.command(strings.Fields(line)...), columns, answer, code, texts...)
+}
+
+// onTerminal is atTerminalOf for a command whose outputs may already be redirected.
+func onTerminal(t *testing.T, cmd *exec.Cmd, columns int, answer string, code int, texts ...string) string {
+	t.Helper()
 	master, slave := openTerminal(t)
 	if err := unix.IoctlSetWinsize(int(slave.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(columns)}); err != nil {
 		t.Fatal(err)
 	}
-	cmd := u.command(strings.Fields(line)...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = slave, slave, slave
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = slave, cmp.Or[io.Writer](cmd.Stdout, slave), cmp.Or[io.Writer](cmd.Stderr, slave)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	err := cmd.Start()
 	if slave.Close(); err != nil {
@@ -80,7 +86,7 @@ func (u user) atTerminalOf(t *testing.T, columns int, line, answer string, code 
 	}
 	_ = cmd.Wait() // the exit code is checked below
 	if asked != (answer != "") || cmd.ProcessState.ExitCode() != code {
-		t.Errorf("loggia %s: asked: %t, exit %d, want %d\n%s", line, asked, cmd.ProcessState.ExitCode(), code, screen)
+		t.Errorf("loggia %s: asked: %t, exit %d, want %d\n%s", cmd.Args[1:], asked, cmd.ProcessState.ExitCode(), code, screen)
 	}
 	wantTexts(t, screen, texts...)
 	return screen
@@ -105,6 +111,11 @@ func TestDeletionAsksOnATerminal(t *testing.T) {
 	}
 	for answer, code := range map[string]int{"\n": 1, "n\n": 1, "yesterday\n": 1, "\x04": 1, "\x03": 130} {
 		u.atTerminal(t, "version delete prod/db/1.0.0", answer, code, "Permanently delete version prod/db/1.0.0", "nothing was changed")
+	}
+	for _, line := range []string{"version delete prod/db/1.0.0", "gallery delete prod --recursive", "retention set prod/db --max-versions 1"} {
+		logged := u.command(strings.Fields(line)...)
+		logged.Stdout, logged.Stderr = io.Discard, io.Discard
+		onTerminal(t, logged, 0, "n\n", 1, "prod")
 	}
 	u.atTerminal(t, "version delete prod/db/1.0.0", "Y\n", 0, "Deleted version prod/db/1.0.0.")
 	u.atTerminal(t, "version delete prod/db/1.0.0", "", 3)

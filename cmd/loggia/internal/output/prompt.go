@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -23,17 +25,24 @@ func AddYesFlag(cmd *cobra.Command) {
 func (p *Printer) Prompts(cmd *cobra.Command) bool {
 	yes, _ := cmd.Flags().GetBool("yes")
 	return !yes && param.Getenv("LOGGIA_NO_PROMPT", "") == "" && param.Getenv("CI", "") == "" &&
-		terminal.IsTerminal(cmd.InOrStdin(), p.Out, p.Err)
+		terminal.IsTerminal(cmd.InOrStdin())
 }
 
 var errDeclined = errors.New("canceled; nothing was changed")
 
-// Confirm asks a question on a terminal and fails unless the answer is yes. Elsewhere it succeeds silently.
+// Confirm asks a question if standard input is a terminal, and fails unless the answer is yes. Otherwise it succeeds silently.
 func (p *Printer) Confirm(cmd *cobra.Command, question string) error {
 	if !p.Prompts(cmd) {
 		return nil
 	}
-	fmt.Fprintf(p.Err, "%s [y/N] ", printable.Line(question))
+	screen := p.Err
+	if !terminal.IsTerminal(screen) {
+		if device, err := openTerminal(); err == nil {
+			defer device.Close()
+			screen = device
+		}
+	}
+	fmt.Fprintf(screen, "%s [y/N] ", printable.Line(question))
 	answer := make(chan string, 1)
 	go func() { // a read of a terminal cannot be interrupted; after Ctrl-C, it ends with the process
 		line, err := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
@@ -44,17 +53,25 @@ func (p *Printer) Confirm(cmd *cobra.Command, question string) error {
 	}()
 	select {
 	case <-cmd.Context().Done():
-		fmt.Fprintln(p.Err)
+		fmt.Fprintln(screen)
 		return promptInterrupted{cmd.Context().Err()}
 	case line := <-answer:
 		if line == "" { // Ctrl-D
-			fmt.Fprintln(p.Err)
+			fmt.Fprintln(screen)
 		}
 		if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line))) {
 			return errDeclined
 		}
 		return nil
 	}
+}
+
+// openTerminal opens the process's terminal for writing, so that a question is seen although standard error is redirected.
+func openTerminal() (*os.File, error) {
+	if runtime.GOOS == "windows" {
+		return os.OpenFile("CONOUT$", os.O_WRONLY, 0)
+	}
+	return os.OpenFile("/dev/tty", os.O_WRONLY, 0)
 }
 
 // promptInterrupted is the error of an interrupted prompt. It has the text of errDeclined and the exit code of its cause.

@@ -59,7 +59,7 @@ Exit codes: 0 ok, 1 failed, 2 usage or invalid input, 3 not found, 4 denied, 5 c
 Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_CACERT, LOGGIA_OUTPUT,
 LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in place of GALLERY[/IMAGE[/VERSION]].
 
-On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_NO_PROMPT or CI is set.`,
+A permanent deletion asks first if standard input is a terminal, unless --yes, LOGGIA_NO_PROMPT or CI is set.`,
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -77,7 +77,7 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		if err := budget.CheckVariable(); err != nil {
 			return clierr.Usagef("%v", err)
 		}
-		if err := checkEmptyFlags(ui, cmd); err != nil {
+		if err := checkEmptyFlags(cmd); err != nil {
 			return err
 		}
 		if err := input.ResolveIDs(&conn.Scope, cmd, args); err != nil {

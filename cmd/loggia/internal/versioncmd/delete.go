@@ -53,7 +53,7 @@ the others still are, and the command fails.`,
 		restorable := make([]bool, len(names))
 		var permanent []string
 		for i, n := range names {
-			if terminal.IsTerminal(env.UI.Out, env.UI.Err) {
+			if env.UI.Prompts(cmd) || terminal.IsTerminal(env.UI.Out, env.UI.Err) {
 				if restorable[i], err = isRestorable(ctx, cl, n); err != nil {
 					return err
 				}
