@@ -26,6 +26,7 @@ func (n *Node) newBackups(p *parts) (*backup.Scheduler, error) {
 	return backup.New(backup.Options{
 		Self:    n.id.Node,
 		Config:  n.config.Backups,
+		Stores:  n.config.Stores,
 		TempDir: n.dir.Temp(),
 		State:   n.machine,
 		Reads:   n.reads,

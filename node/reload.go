@@ -17,6 +17,7 @@ import (
 	"loggia/internal/textinput"
 	"loggia/internal/trustedproxy"
 	"loggia/node/config"
+	"loggia/node/controller/backup"
 	"loggia/node/data/keyring"
 	"loggia/node/member"
 )
@@ -48,7 +49,7 @@ func (n *Node) Reload(o config.Options) (needRestart []string, err error) {
 // CheckConfig verifies the files, variables and data directory that the options refer to. It writes nothing and
 // opens no connection, so it is safe beside a running node.
 func CheckConfig(o config.Options) error {
-	return errors.Join(checkHosts(o.Hosts), checkFiles(o), checkMembership(withPendingBootstrap(o)))
+	return errors.Join(checkHosts(o.Hosts), checkFiles(o), backup.CheckConfig(o), checkMembership(withPendingBootstrap(o)))
 }
 
 var hostName = regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*\.?$`)

@@ -15,7 +15,12 @@ type Backups struct {
 	Keep      int           `yaml:"keep"`      // number of backups to keep; default 28
 
 	Encryption *BackupEncryption `yaml:"encryption"` // encrypts the backups in the format of the age tool; default off
+
+	encryptionIsBlank bool
 }
+
+// EncryptionIsBlank reports whether the configuration file has a destination, and the key encryption with nothing below it.
+func (b Backups) EncryptionIsBlank() bool { return b.encryptionIsBlank }
 
 // BackupEncryption names the keys that open scheduled backups. The node needs none of the private keys.
 type BackupEncryption struct {

@@ -75,10 +75,3 @@ func TestParseBytes(t *testing.T) {
 		}
 	}
 }
-
-func TestEmptyBackupEncryptionGetsAWarning(t *testing.T) {
-	_, warnings, err := LoadWithWarnings(write(t, "data: /d\nregion: west\nbackups:\n  directory: /b\n  encryption:\n"), none, nil)
-	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "line 5: backups.encryption: is empty") {
-		t.Fatalf("got %q, %v", warnings, err)
-	}
-}

@@ -201,10 +201,7 @@ func (o *Options) read(file string) (warnings []string, _ error) {
 	for _, warning := range root.Warnings() {
 		warnings = append(warnings, "configuration "+file+": "+warning)
 	}
-	if at := root.At("backups", "encryption"); at.Blank() {
-		warning := at.Errorf("is empty, so backups are not encrypted; set recipients below it, or remove the key")
-		warnings = append(warnings, "configuration "+file+": "+warning.Error())
-	}
+	o.Backups.encryptionIsBlank = o.Backups.Enabled() && root.At("backups", "encryption").Blank()
 	return warnings, nil
 }
 

@@ -2,8 +2,10 @@ package backup
 
 import (
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,21 +20,29 @@ func TestDestinationInsideAStore(t *testing.T) {
 	root := t.TempDir()
 	at := func(path string) string { return filepath.Join(root, path) }
 	err := errors.Join(os.MkdirAll(at("store/a/b"), 0o700), os.Mkdir(at("store-backups"), 0o700),
-		os.Symlink(at("store/a"), at("into")), os.Symlink(at("store-backups"), at("store/out")))
+		os.Symlink(at("store"), at("link")), os.Symlink(at("store/a"), at("into")), os.Symlink(at("store-backups"), at("store/out")))
 	if err != nil {
 		t.Fatal(err)
 	}
 	holds := func(c config.Backups, store gallery.Store) bool {
-		return NewExposure(&Scheduler{o: Options{Self: "a", Config: c}}).holdsDestination(&store)
+		return enclosingStore(c, nil, []*gallery.Store{&store}) != ""
 	}
-	store := gallery.Store{Kind: gallery.KindFilesystem, Location: at("store"), Nodes: []gallery.NodeID{"a"}}
-	for dir, want := range map[string]bool{"store": true, "store/a/b": true, "into": true, "store-backups": false, "store/out": false, ".": false} {
-		if holds(config.Backups{Directory: at(dir)}, store) != want {
-			t.Errorf("%s: want %t", dir, want)
+	inside := map[string]bool{"store": true, "store/a/b": true, "store/new": true, "into": true, "store-backups": false, "store/out": false, ".": false}
+	for dir, want := range inside {
+		o := config.Options{Backups: config.Backups{Directory: at(dir)}, Stores: []config.Store{{Name: "main", Path: at("link")}}}
+		if err := CheckConfig(o); (err != nil) != want {
+			t.Errorf("%s, beside a new store: %v", dir, err)
 		}
 	}
-	if store.Nodes[0] = "b"; holds(config.Backups{Directory: at("store")}, store) {
-		t.Error("the same path on another machine counts")
+	err = errors.Join(os.WriteFile(at("store/loggia.json"), []byte(`{"format": 1, "store": "s"}`), 0o600),
+		os.WriteFile(at("loggia.json"), []byte(`{"region": "west"}`), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for dir, want := range inside {
+		if holds(config.Backups{Directory: at(dir)}, gallery.Store{}) != want {
+			t.Errorf("%s, beside the store of another node: want %t", dir, want)
+		}
 	}
 	bucket := config.Backups{S3: &config.S3{Endpoint: "https://s3.example.org", Bucket: "images", Prefix: "backups"}}
 	for location, want := range map[string]bool{
@@ -47,6 +57,32 @@ func TestDestinationInsideAStore(t *testing.T) {
 			t.Errorf("%s: want %t", location, want)
 		}
 	}
+	own := config.Store{S3: config.S3{Endpoint: "https://s3.example.org/", Bucket: "images"}}
+	if CheckConfig(config.Options{Backups: bucket, Stores: []config.Store{own}}) == nil {
+		t.Error("the bucket of a store in the configuration is accepted")
+	}
+}
+
+func TestBlankEncryptionStopsPlainBackups(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		d, file := newSharedDirectory(t), filepath.Join(t.TempDir(), "loggia.yaml")
+		if err := os.WriteFile(file, []byte("data: /d\nregion: west\nbackups:\n  directory: "+d.path+"\n  encryption:\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o, err := config.Load(file, nil, nil)
+		if err != nil || CheckConfig(o) == nil {
+			t.Fatalf("the configuration must load, and fail its check: %v", err)
+		}
+		s, err := New(Options{Config: o.Backups, State: d.state, Log: slog.New(slog.DiscardHandler), Source: source(func() error { return nil })})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go s.Run(t.Context())
+		<-time.After(time.Hour)
+		if files, _ := os.ReadDir(d.path); len(files) > 0 || !strings.Contains(s.Status().Error, "backups.encryption") {
+			t.Errorf("files %v, status %+v", files, s.Status())
+		}
+	})
 }
 
 func TestExposureLastsWhilePlainBackupsRemain(t *testing.T) {
@@ -54,8 +90,6 @@ func TestExposureLastsWhilePlainBackupsRemain(t *testing.T) {
 		d := newSharedDirectory(t)
 		d.state.commit(t, func(tx *state.Tx) {
 			state.Put(tx, &gallery.Node{ID: "a", Region: "west", Address: "a:7443"})
-			state.Put(tx, &gallery.Store{ID: "s", Region: "west", Name: "main", Kind: gallery.KindFilesystem,
-				Location: d.path, Nodes: []gallery.NodeID{"a"}})
 		})
 		expect := func(s *Scheduler, what string, want int) {
 			t.Helper()
@@ -67,7 +101,15 @@ func TestExposureLastsWhilePlainBackupsRemain(t *testing.T) {
 			}
 		}
 		s, stop := d.start(9)
-		expect(s, "plain backups", 1)
+		expect(s, "outside a store", 0)
+		if err := os.WriteFile(filepath.Join(d.path, "loggia.json"), []byte(`{"store": "s"}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(24 * time.Hour)
+		if plain, _ := filepath.Glob(filepath.Join(d.path, "*.backup")); len(plain) != 1 || s.Status().Error == "" {
+			t.Errorf("inside a store: files %v, status %+v", plain, s.Status())
+		}
+		expect(s, "a plain backup", 1)
 		stop()
 		public, _ := agetest.NewKey()
 		s, _ = d.start(9, public)

@@ -45,6 +45,7 @@ type State interface {
 type Options struct {
 	Self    gallery.NodeID
 	Config  config.Backups
+	Stores  []config.Store // of this node
 	TempDir string
 	State   State
 	Reads   raftclient.ReadBarrier
@@ -169,6 +170,9 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 
+	if err := checkPlain(s.o.Config, s.o.Stores, s.o.State.View().Stores("")); err != nil {
+		return newest, err
+	}
 	names, err := s.destination.list(ctx)
 	if err != nil {
 		return newest, err
