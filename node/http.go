@@ -193,7 +193,8 @@ func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 // peerAPI returns the handler of requests from other nodes, including the client requests that they forward.
 func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	log := n.logger("peers")
-	service := &peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, limiter: r.limiter, forwarded: router.Forwarded(clients)}
+	service := &peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, limiter: r.limiter, keys: r.keys,
+		forwarded: router.Forwarded(clients)}
 	h := peer.Handler(service, peerOf, log)
 	h = peer.PingObserver(n.links.Heard, peerOf, h)
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)

@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
+	"loggia/node/data/keyring"
 	"loggia/node/data/stores"
 	"loggia/node/links"
 	"loggia/node/raftclient"
@@ -29,6 +30,7 @@ type peerService struct {
 	seeds   *download.Seeds
 	live    *status.Registry
 	limiter *bandwidth.Limiter
+	keys    *keyring.Keyring
 
 	forwarded http.Handler
 }
@@ -140,7 +142,11 @@ func (p *peerService) Forwarded() http.Handler {
 	})
 }
 
-func (p *peerService) InstalledKeys() peer.InstalledKeys { return p.n.credentials.Installed() }
+func (p *peerService) InstalledKeys() peer.InstalledKeys {
+	keys := p.n.credentials.Installed()
+	keys.WrapsInDataDirectory = p.keys.WrapsInDataDirectory()
+	return keys
+}
 
 // exportDataKey decides on the current state, so that a node that was just removed gets no key.
 func (r *regional) exportDataKey(request *http.Request, domain gallery.Domain) ([]byte, error) {

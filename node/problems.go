@@ -33,6 +33,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			&n.dispute,
 			heldState{n},
 			p.exposure,
+			p.region.keys,
 			p.region.manager,
 			stores.IndexHealth{Self: n.id.Node, Region: n.id.Region, State: n.machine, Repos: p.region.repos},
 			p.region.cacheLock,

@@ -68,6 +68,8 @@ type InstalledKeys struct {
 	// FirstGossipKey is a hash of the gossip key in the node's identity file. Nodes compare it to detect a damaged
 	// file. It is empty once a key rotation has replaced that key.
 	FirstGossipKey string `json:"firstGossipKey,omitempty"`
+	// WrapsInDataDirectory means that the key for new encryption sets would be lost with the node's data directory.
+	WrapsInDataDirectory bool `json:"wrapsInDataDirectory,omitempty"`
 }
 
 // InstalledKeys asks a node which keys it uses.

@@ -10,10 +10,18 @@ import (
 
 // Encryption configures the provider that wraps the data keys of encrypted versions in this region.
 type Encryption struct {
-	KeyFile  string        `yaml:"key_file"`  // file with the region's keys; default: encryption.key in the data directory
+	KeyFile  string        `yaml:"key_file"`  // file with the region's keys; new encryption sets need one outside the data directory, or Vault
 	CacheTTL time.Duration `yaml:"cache_ttl"` // how long an unwrapped data key is used before it is unwrapped again; default 5m
 	Vault    Vault         `yaml:"vault"`     // use Vault's transit engine instead of the key file
+
+	allowKeyInData bool
 }
+
+// AllowKeyInDataDirectory is for a development cluster, whose keys, state and stores are all in one directory anyway.
+func (e *Encryption) AllowKeyInDataDirectory() { e.allowKeyInData = true }
+
+// AllowsKeyInDataDirectory reports whether AllowKeyInDataDirectory was called.
+func (e Encryption) AllowsKeyInDataDirectory() bool { return e.allowKeyInData }
 
 // Vault is the connection to a HashiCorp Vault server.
 type Vault struct {

@@ -273,6 +273,14 @@ var (
 		Alert:    "LoggiaEncryptionKeyUnavailable",
 		reach:    sameRegion,
 	})
+	KeyInDataDirectory = register(Kind{
+		Code:     "key-in-data-directory",
+		Check:    "key file",
+		Severity: warning,
+		Meaning:  "A region's key file would be lost with a node's data directory",
+		Runbook:  "operations/encryption.md#move-a-key-out-of-the-data-directory",
+		Follows:  []*Kind{KeyUnavailable},
+	})
 	RegionPaused = register(Kind{
 		Code:     "region-paused",
 		Check:    "pause",

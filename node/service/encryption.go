@@ -68,7 +68,12 @@ func (s *Encryption) UpdateEncryptionSet(ctx context.Context, ref gallery.Encryp
 		blank:        gallery.EncryptionSet{Ref: ref, Domain: gallery.EncryptedDomain(sub.Tenant, uuid.NewString())},
 		load:         func(v *state.View) *gallery.EncryptionSet { return v.EncryptionSet(ref) },
 		meta:         func(row *gallery.EncryptionSet) (uint64, gallery.RegionName) { return row.ETag, row.Location },
-		command: func(_ *state.View, row, _ *gallery.EncryptionSet, unchanged command.Precondition) (command.Command, error) {
+		command: func(v *state.View, row, old *gallery.EncryptionSet, unchanged command.Precondition) (command.Command, error) {
+			if old == nil && v.Region(row.Location) != nil { // apply refuses an unknown region
+				if err := s.o.Keys.CheckNewSet(ctx, row.Location); err != nil {
+					return nil, err
+				}
+			}
 			row.Keys = nil // apply keeps its own
 			return &command.EncryptionSetPut{Set: *row, If: unchanged}, nil
 		},

@@ -69,6 +69,7 @@ type Authorizer interface {
 // Keyring knows which nodes can use the encryption keys. *keyring.Keyring implements it.
 type Keyring interface {
 	CheckRemoval(context.Context, *gallery.Node) error
+	CheckNewSet(ctx context.Context, location gallery.RegionName) error
 }
 
 // MirrorFinder finds the file that a mirror would import. mirror.Finder implements it.

@@ -12,6 +12,9 @@ gossip: # TCP and UDP
 # cluster:
 #   join: [192.0.2.10:7443]
 #   token_file: /etc/loggia/join.token
+# Encryption sets need Vault, or a key file outside the data directory. Create one with: openssl rand -base64 32
+# encryption:
+#   key_file: /etc/loggia/encryption.key
 stores:
   - name: main
     kind: filesystem

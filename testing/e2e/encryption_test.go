@@ -4,8 +4,6 @@ package e2e
 
 import (
 	"bytes"
-	"crypto/rand"
-	"encoding/base64"
 	"fmt"
 	"maps"
 	"net/http"
@@ -91,13 +89,15 @@ func pullEnds(t *testing.T, u user, code int, version, file string) (r result) {
 	return r
 }
 
-func newKeyLine() string {
-	return base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:frame.KeySize]) + "\n"
-}
-
 func TestEncryptedVersions(t *testing.T) {
 	t.Parallel()
-	s := startServersWith(t, []string{"a", "b", "c"}, nil, "collection: {grace: 50ms}\nencryption: {cache_ttl: 1s}\n")
+	s := startPreparedServers(t, []string{"a", "b", "c"}, nil, "collection: {grace: 50ms}\n", func(s *servers, region string) {
+		keys := "cache_ttl: 1s"
+		if region == "a" { // the later regions have the default key file
+			keys += ", key_file: " + s.keyFile(t, region)
+		}
+		s.setEncryption(t, region, keys)
+	})
 	keyFile := func(region string) string { return filepath.Join(s.home(region), "node", "encryption.key") }
 	one := markedImage(t)
 	two := duplicate(t, one, one+".2")
@@ -287,11 +287,14 @@ func TestSnapshotProtectionAndEncryptedRestore(t *testing.T) {
 		t.Errorf("the store holds %d markers and %d unencrypted data frames", markers, frames)
 	}
 
-	backup, keyFile := filepath.Join(t.TempDir(), "backup"), filepath.Join(s.home("a"), "node", "encryption.key")
+	backup, keyFile := filepath.Join(t.TempDir(), "backup"), s.keyFile(t, "a")
 	key := loadText(t, keyFile)
 	s.ok(t, "operator", "backup", backup)
 	s.lose(t, "a")
-	s.ok(t, "operator", "restore", backup, "--config", s.conf["a"])
+	if err := os.Remove(keyFile); err != nil {
+		t.Fatal(err)
+	}
+	s.ok(t, "operator", "restore", backup, "--config", s.conf["a"], "--hold-downloads=false")
 	s.begin("a")
 	s.ready(t, "a")
 	pullEnds(t, s.user, 8, "g/i/2.0.0", "").failed(8, "encryption.key")

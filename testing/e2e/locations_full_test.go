@@ -109,7 +109,7 @@ func startMarkedCluster(t *testing.T) *markedCluster {
 	}
 	imports := fmt.Sprintf("imports: {allow: ['%s'], networks: [127.0.0.0/8], proxy: 'http://%s'}\n", m.source, proxy)
 	m.servers = startPreparedServers(t, []string{"a", "b", "c"}, stores, imports, func(s *servers, region string) {
-		saveText(t, s.conf[region], loadText(t, s.conf[region])+"encryption: {cache_ttl: 1s, "+keys[region]+"}\n")
+		s.setEncryption(t, region, "cache_ttl: 1s, "+keys[region])
 	})
 
 	m.at("c").ok(t, "encryption-set", "create", "set")

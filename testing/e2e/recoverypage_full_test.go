@@ -76,7 +76,7 @@ func (in *installation) takeOver(page *manualPage) string {
 	return in.on("west", page.take("takeover --apply"))
 }
 
-// getStoreBack follows "Get a store back" for several voters, all of which have a key file.
+// getStoreBack follows "Get a store back" for several voters.
 func (in *installation) getStoreBack(page *manualPage, region string) {
 	commands := strings.Split(page.take("now.backup"), "\n")
 	in.on("west", commands[0])
@@ -86,7 +86,7 @@ func (in *installation) getStoreBack(page *manualPage, region string) {
 	}
 	in.on("west", commands[2])
 	for _, region := range in.regions {
-		in.on(region, "mkdir -p -m 700 /var/lib/loggia; cp /var/lib/loggia.old/encryption.key /var/lib/loggia")
+		in.on(region, "mkdir -p -m 700 /var/lib/loggia")
 	}
 	in.restart("west")
 	in.rejoin(readManualPage(in.t, "guide/03-installation.md"))

@@ -54,8 +54,7 @@ func loseCluster(t *testing.T, regions []string, stores map[string]string) (*ser
 	s := startPreparedServers(t, regions, stores, "", func(s *servers, region string) {
 		key := base64.StdEncoding.EncodeToString([]byte(strings.Repeat(region, 32)[:32]))
 		l.keyFiles[region] = writeIn(t, l.dir, region+".key", key+"\n")
-		text := loadText(t, s.conf[region]) + "encryption: {key_file: " + l.keyFiles[region] + "}\n"
-		writeIn(t, s.home(region), "loggia.yaml", text)
+		s.setEncryption(t, region, "key_file: "+l.keyFiles[region])
 	})
 	var key string
 	key, l.pub = keyFiles(t)

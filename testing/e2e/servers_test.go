@@ -1,11 +1,14 @@
 package e2e
 
 import (
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -100,9 +103,36 @@ func (s *servers) configure(t *testing.T, region, how, store, more string) {
 	}
 	text := fmt.Sprintf("data: %s\nregion: %s\nlisten: %s\ngossip: {listen: '%s'}\ncluster: {rtt: 10ms, %s}\nstores:\n%s\n",
 		filepath.Join(s.home(region), "node"), region, listen, port(t), how, store) + more
+	if !encryptionLine.MatchString(text) {
+		text += "encryption: {key_file: " + s.keyFile(t, region) + "}\n"
+	}
 	if err := os.WriteFile(s.conf[region], []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+}
+
+var encryptionLine = regexp.MustCompile(`(?m)^encryption:.*`)
+
+// keyFile returns a region's key file, which is outside its data directory. The first call creates it.
+func (s *servers) keyFile(t *testing.T, region string) string {
+	t.Helper()
+	file := filepath.Join(s.home(region), "encryption.key")
+	if _, err := os.Stat(file); err != nil {
+		saveText(t, file, newKeyLine())
+	}
+	return file
+}
+
+func newKeyLine() string {
+	key := make([]byte, 32)
+	rand.Read(key)
+	return base64.StdEncoding.EncodeToString(key) + "\n"
+}
+
+// setEncryption replaces the section encryption of a region's configuration with the given keys.
+func (s *servers) setEncryption(t *testing.T, region, keys string) {
+	t.Helper()
+	saveText(t, s.conf[region], encryptionLine.ReplaceAllLiteralString(loadText(t, s.conf[region]), "encryption: {"+keys+"}"))
 }
 
 // begin starts a region's daemon and does not wait.

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"maps"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -72,11 +71,7 @@ func startSoak(t *testing.T) *soak {
 	const schedules = "collection: {period: 20s, grace: 2s}\nchecks: {quick: 1m, period: 5m}\n"
 	s.servers = startPreparedServers(t, strings.Split(soakRegions, ","), nil, schedules, func(all *servers, region string) {
 		s.profiler[region] = port(t)
-		keys := writeIn(t, all.home(region), "keys", newKeyLine())
-		if err := os.Chmod(keys, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		more := fmt.Sprintf("debug: {listen: '%s'}\nencryption: {key_file: %s}\n", s.profiler[region], keys)
+		more := fmt.Sprintf("debug: {listen: '%s'}\n", s.profiler[region])
 		saveText(t, all.conf[region], loadText(t, all.conf[region])+more)
 	})
 	s.disk = filepath.Join(s.dir, "disk")

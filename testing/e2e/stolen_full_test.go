@@ -123,6 +123,12 @@ func TestStolenPage(t *testing.T) {
 func followStolenPage(t *testing.T, way, releasedAgent string) {
 	in := installByGuide(t, loggia)
 	s, page, recovery := in.servers, readManualPage(t, "operations/stolen.md"), readManualPage(t, "operations/recovery.md")
+	encryption := readManualPage(t, "operations/encryption.md")
+	for _, region := range s.regions {
+		in.on(region, encryption.take("openssl rand"))
+		in.addSettings(region, encryption.take("key_file: /etc/loggia", "/etc/loggia", s.home(region)))
+		in.restart(region)
+	}
 	s.ok(t, "encryption-set", "create", "prod")
 	s.ok(t, "publish", in.newDisk("golden/secret/1.0.0"), "golden/secret/1.0.0", "--regions", "west,east,south", "--encryption-set", "prod")
 	s.ok(t, "upload", in.disks["golden/debian/1.0.0"], "--name", "s")
@@ -149,7 +155,7 @@ func followStolenPage(t *testing.T, way, releasedAgent string) {
 	plan, apply, restore, empty := page.take("--new-secrets\n"), page.take("--yes"), page.take("operator restore"), page.take("mkdir")
 	wantTexts(t, in.on("west", plan), "admin-local", "3 join tokens", "2 download or SAS URLs", "golden/ubuntu", "nothing was changed")
 	if way == "restore" {
-		apply = empty + "mv /var/lib/loggia/encryption.key .\n" + restore + "mv encryption.key /var/lib/loggia"
+		apply = empty + restore
 	}
 	wantTexts(t, in.on("west", apply), "stores (east/main, south/main, west/main)", "regions (east, south, west)", "sets (prod)",
 		"3 host credentials")

@@ -14,9 +14,11 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/realpath"
 	"loggia/node/config"
 	"loggia/node/raftclient"
 	"loggia/transfer/frame"
@@ -33,6 +35,7 @@ type Peers interface {
 	// DataKey calls Export on another node.
 	DataKey(context.Context, gallery.NodeID, gallery.Domain) ([]byte, error)
 	UsableKeys(context.Context, gallery.NodeID) ([]gallery.Domain, error)
+	InstalledKeys(context.Context, gallery.NodeID) (peer.InstalledKeys, error)
 }
 
 // Roster says which nodes are likely to respond. member.Roster implements it.
@@ -56,6 +59,7 @@ type Options struct {
 type Keyring struct {
 	o            Options
 	provider     provider
+	fileAtRisk   bool // the key file would be lost with the data directory
 	cacheTTL     time.Duration
 	cache        sync.Map // gallery.Domain -> cachedKey
 	loading      singleflight.Group
@@ -71,7 +75,8 @@ type cachedKey struct {
 // New returns a keyring. It contacts no provider.
 func New(o Options) (*Keyring, error) {
 	p, err := newProvider(o.Config, o.DataDir)
-	return &Keyring{o: o, provider: p, cacheTTL: cmp.Or(o.Config.CacheTTL, defaultCacheTTL)}, err
+	atRisk := !o.Config.AllowsKeyInDataDirectory() && realpath.Within(string(p.file), o.DataDir)
+	return &Keyring{o: o, provider: p, fileAtRisk: atRisk, cacheTTL: cmp.Or(o.Config.CacheTTL, defaultCacheTTL)}, err
 }
 
 // DataKey returns the verified key of an encrypted domain. A provider's refusal is a gallery.ErrKeyUnavailable,

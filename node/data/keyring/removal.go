@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -32,8 +31,7 @@ func (k *Keyring) UsableKeys(ctx context.Context) (domains []gallery.Domain) {
 // other nodes, because the cluster state does not say which of them have the file.
 func (k *Keyring) CheckRemoval(ctx context.Context, node *gallery.Node) error {
 	atRisk := slices.DeleteFunc(k.o.State.View().EncryptionSets(""), func(set *gallery.EncryptionSet) bool {
-		key := set.KeyIn(node.Region)
-		return key == nil || !strings.HasPrefix(key.Wrapped.Ciphertext, filePrefix)
+		return !wrappedByFile(set, node.Region)
 	})
 	if len(atRisk) == 0 {
 		return nil

@@ -24,6 +24,7 @@ bootstrap: ""
 joinSecret: ""
 
 # More keys of loggia.yaml for every node, such as hosts, trusted_proxies or imports. Helm refuses unknown keys.
+# Encryption sets need encryption.vault, or an encryption.key_file from a Secret in extraVolumes.
 config: {}
 
 persistence:

@@ -191,6 +191,7 @@ type Idle struct{}
 
 func (Idle) Barrier(context.Context, string) (time.Duration, bool, error)               { return 0, false, nil }
 func (Idle) Age() time.Duration                                                         { return 0 }
+func (Idle) CheckNewSet(context.Context, gallery.RegionName) error                      { return nil }
 func (Idle) CheckRemoval(context.Context, *gallery.Node) error                          { return nil }
 func (Idle) Notes(context.Context, *gallery.ImageVersion) map[gallery.ReplicaKey]string { return nil }
 func (Idle) LastContacts(context.Context, []gallery.HostRef) []time.Time                { return nil }

@@ -226,6 +226,7 @@ func nodeConfig(ctx context.Context, o Options, i int, name string, nodes []*nod
 		return conf, clierr.Usagef("%w", err)
 	}
 
+	conf.Encryption.AllowKeyInDataDirectory()
 	conf.Imports.Allow = o.ImportOrigins
 	conf.Imports.Networks = o.ImportNetworks
 	conf.Imports.Proxy = o.ImportProxy
