@@ -56,7 +56,7 @@ func TestHostCredential(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.ok(t, "operator", "backup", backup)
 	s.lose(t, "a")
-	s.ok(t, "operator", "restore", backup, "--config", s.conf["a"])
+	s.ok(t, "operator", "restore", backup, "--hold-downloads=false", "--config", s.conf["a"])
 	s.begin("a")
 	s.ready(t, "a")
 	host.ok(t, "version", "show", "g/i/latest")

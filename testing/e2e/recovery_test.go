@@ -163,7 +163,7 @@ func TestRestore(t *testing.T) {
 		}
 		s.fails(t, 2, []string{"region", `"z"`}, append(restore(file, s.conf["a"]), "--region", "z")...)
 	})
-	s.ok(t, append(restore(file, s.conf["a"]), "--hold-downloads")...)
+	s.says(t, strings.Join(restore(file, s.conf["a"]), " "), 0, "loggia operator downloads resume")
 	s.begin("a")
 	s.ready(t, "a")
 	t.Run("downloads are held", func(t *testing.T) {
@@ -245,7 +245,7 @@ func TestRestoreAfterCompaction(t *testing.T) {
 
 	for range 2 { // the second restore also finds what was written after the first
 		s.lose(t, "a")
-		s.ok(t, "operator", "restore", file, "--config", s.conf["a"])
+		s.ok(t, "operator", "restore", file, "--config", s.conf["a"], "--hold-downloads=false")
 		s.begin("a")
 		s.ready(t, "a")
 		out := filepath.Join(t.TempDir(), "out")

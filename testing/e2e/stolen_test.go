@@ -38,7 +38,7 @@ func (s *servers) restoreBeside(t *testing.T, backup, region, store string) *ser
 		t.Fatal(err)
 	}
 	other.configure(t, region, "bootstrap: true", store, "")
-	s.ok(t, "operator", "restore", backup, "--config", other.conf[region])
+	s.ok(t, "operator", "restore", backup, "--hold-downloads=false", "--config", other.conf[region])
 	other.begin(region)
 	other.awaitOperatorToken(t, region)
 	other.ready(t, region)

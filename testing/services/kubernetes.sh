@@ -99,8 +99,8 @@ pulls() { rm -f "pulled.$1"; at "loggia-$1:7443" pull prod/debian/1.0.0 -o "pull
 # install VERSION [VALUES] follows the installation. East keeps its store on a shared volume, so that it can have two pods.
 install() {
   block '# values.yaml' 's#east: {replicas: 1#&, stores: [{name: main, kind: filesystem, path: /shared/'"$1-$SECONDS"'}]#' >values.yaml
-  echo 'extraVolumes: [{name: shared, persistentVolumeClaim: {claimName: shared}}]
-extraVolumeMounts: [{name: shared, mountPath: /shared}]' >>values.yaml
+  block 'secretName: loggia-keys' 's#^extraVolumes: .#&{name: shared, persistentVolumeClaim: {claimName: shared}}, #
+    s#^extraVolumeMounts: .#&{name: shared, mountPath: /shared}, #' >>values.yaml
   echo "${2:-}" >>values.yaml
   rm -rf tokens
   for text in 'helm install' 'mkdir tokens' 'bootstrap=""' 'ca export'; do follow "$text" "s/1\.2\.3/$1/"; done
@@ -161,7 +161,7 @@ recover_with_new_secrets() {
   follow 'kubectl logs'
 }
 restore_with_new_secrets() {
-  block 'kind: Pod' "s#args: .*#$(block 'operator, restore' 's/]/, --new-secrets, --hold-downloads]/')#" >recover.yaml
+  block 'kind: Pod' "s#args: .*#$(block 'operator, restore' 's/]/, --new-secrets]/')#" >recover.yaml
   follow 'mv data data.old' '1!d'
   follow 'kubectl attach'
   follow 'mv data data.old' 1d
@@ -171,7 +171,7 @@ stolen() {
   page=operations/stolen.md LOGGIA_ADDRESS=loggia-west:7443 LOGGIA_CACERT=ca.crt LOGGIA_TOKEN_FILE=admin.token \
     follow "$1" "s#/backup/#$way-#; s/prod-2/prod-$way/"
 }
-# Each region has an encrypted version of its own, which is lost with its store or its key file.
+# Each region has an encrypted version of its own, which is lost with its store.
 has_own_version() { at "loggia-$1:7443" pull "prod/$1/1.0.0" -o - | cmp - disk.raw; }
 # replace_secrets recover|restore REGION... ends by deleting the old directories of the regions.
 replace_secrets() {
@@ -183,7 +183,7 @@ replace_secrets() {
   "${way}_with_new_secrets"
   follow 'delete pod loggia-recover'
   follow 'for pod in'
-  follow 'base64'
+  follow 'kubectl replace'
   rm -r tokens
   for text in 'mkdir tokens' 'ca export' 'loggia-east loggia-south --replicas=1'; do follow "$text"; done
   ready east-0 south-0
@@ -203,6 +203,7 @@ kubectl create -f - >/dev/null <<<'{"apiVersion": "v1", "kind": "PersistentVolum
 head -c 8M /dev/urandom >disk.raw
 follow 'in_pod()'
 follow 'on_volume()'
+follow 'generic loggia-keys'
 
 install 1.2.3 'readinessPath: /pullz'
 at loggia-west:7443 encryption-set create prod >>commands.log
@@ -277,6 +278,7 @@ prepare_recovery "s#args: .*#$(block 'operator, restore')#"
 follow 'kubectl attach'
 follow 'delete pod loggia-recover' '/kubectl wait/d'
 eventually 120 in_pod loggia-west-0 members
+follow 'downloads resume'
 rm -r tokens
 follow 'mkdir tokens'
 ready east-0

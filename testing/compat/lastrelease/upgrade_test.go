@@ -67,6 +67,7 @@ func TestRollingUpgradeAndRestore(t *testing.T) {
 	check(t, os.RemoveAll(filepath.Join(u.dir, "west", "node")))
 	u.run(*current, "west", "operator restore "+backup+" --config "+u.ConfigFile("west"))
 	u.start("west")
+	u.run(*current, "west", "operator downloads resume")
 	u.disks = backedUp
 	u.checkReads("west")
 }

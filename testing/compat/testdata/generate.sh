@@ -14,7 +14,7 @@ vendor_url=http://127.0.0.1:$((port + 2))
 here=$(dirname "$(realpath "$0")") work=$(mktemp -d)
 trap '[ -z "$pid$vendor$east" ] || kill $pid $vendor $east; rm -rf "$work"' EXIT
 cd "$work"
-export XDG_CACHE_HOME=$work/home XDG_CONFIG_HOME=$work/home XDG_STATE_HOME=$work/home
+export LOGGIA_NO_PROMPT=1 XDG_CACHE_HOME=$work/home XDG_CONFIG_HOME=$work/home XDG_STATE_HOME=$work/home
 export LOGGIA_ADDRESS=https://127.0.0.1:$port LOGGIA_CACERT=$work/data/ca.crt LOGGIA_TOKEN
 cat >loggia.yaml <<EOF
 data: $work/data
@@ -28,6 +28,10 @@ EOF
 if "$loggia" mirror --help >/dev/null 2>&1; then
 	releases=true
 	echo "imports: {allow: ['$vendor_url'], networks: [127.0.0.1/32]}" >>loggia.yaml
+fi
+if "$loggia" encryption-set --help >/dev/null 2>&1; then
+	head -c 32 /dev/urandom | base64 >region.key
+	echo "encryption: {key_file: $work/region.key}" >>loggia.yaml
 fi
 
 start() {
@@ -85,6 +89,7 @@ jq -er '.secret // .token' revoked.json >revoked.token
 features=$("$loggia" status -o json | jq 'select(.clusterVersion >= 10) | true')
 if [ -n "$features" ]; then
 	. "$here/features.sh"
+	cp region.key data/encryption.key # where the tests look for it
 	create_features
 fi
 if [ -n "$releases" ]; then
@@ -117,7 +122,8 @@ fi
 save log
 
 rm -r data
-"$loggia" operator restore log/backup --config loggia.yaml
+unheld=$("$loggia" operator restore --help | sed -n 's/^ *--hold-downloads .*/--hold-downloads=false/p')
+"$loggia" operator restore log/backup --config loggia.yaml $unheld
 cp log/data/admin.token data
 [ -z "$features" ] || cp log/data/encryption.key data
 start

@@ -91,7 +91,7 @@ func downloadsCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "downloads", Short: "Resume downloads after a recovery or restore"}
 	cmd.AddCommand(&cobra.Command{
 		Use:   "resume",
-		Short: "Release the hold that --hold-downloads set",
+		Short: "Release the hold on downloads that a restore or recovery has set",
 		Args:  cobra.NoArgs,
 		Long: `Let hosts download versions again. First repeat the revocations that the recovered state lacks, with
 loggia operator takeover. The command warns of each change that remains.`,

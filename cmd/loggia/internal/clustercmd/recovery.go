@@ -31,6 +31,9 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 directory must be empty and the region must exist in the backup. Then start the node and join others to it.
 FILE may be - for standard input.
 
+A backup lacks later releases and revocations, so the restored cluster holds downloads, and hosts keep what they
+have. Run "loggia operator takeover", and then "loggia operator downloads resume".
+
 Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
 "loggia operator recover".
 
@@ -39,7 +42,7 @@ for a drill. With or without it, the nodes leave alone a store that the original
 	}
 	options := servercmd.NodeFlags(cmd)
 	addIdentityFlag(cmd)
-	hold := addHoldDownloadsFlag(cmd)
+	hold := addHoldDownloadsFlag(cmd, true)
 	newSecrets := addNewSecretsFlag(cmd)
 	force := cmd.Flags().Bool("force", false, "with --new-secrets: take over the stores even if a node of the original cluster uses them")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -108,7 +111,7 @@ nodes are removed, and join again with their stores; see "loggia help stolen".`,
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
 	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
 	f.BoolVar(&force, "force", false, "recover even if another member responds and has a leader; this can leave two clusters")
-	hold := addHoldDownloadsFlag(cmd)
+	hold := addHoldDownloadsFlag(cmd, false)
 	newSecrets := addNewSecretsFlag(cmd)
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
@@ -197,8 +200,8 @@ Retention and expiry are on hold. Repeat any lost locks, then run: loggia operat
 Garbage collection is off until you run: loggia operator gc on
 `
 
-func addHoldDownloadsFlag(cmd *cobra.Command) *bool {
-	return cmd.Flags().Bool("hold-downloads", false,
+func addHoldDownloadsFlag(cmd *cobra.Command, byDefault bool) *bool {
+	return cmd.Flags().Bool("hold-downloads", byDefault,
 		`serve no version to hosts until "loggia operator downloads resume", so that you can repeat lost revocations first`)
 }
 
@@ -209,7 +212,7 @@ func printNextSteps(ui *output.Printer, tokenFile string, downloadsHeld bool) {
 	if downloadsHeld {
 		fmt.Fprintln(ui.Err, "Downloads are on hold. Repeat any lost revocations, then run: loggia operator downloads resume")
 	} else {
-		fmt.Fprintln(ui.Err, "Versions that were revoked after the last write are served again, because --hold-downloads was not given")
+		fmt.Fprintln(ui.Err, "Versions that were revoked after the last write are served again, because downloads are not on hold")
 		ui.Warnf("hosts will downgrade to the versions of the recovered state as soon as the node starts; to prevent that, " +
 			"stop their agents until the takeover is done")
 	}
