@@ -143,6 +143,7 @@ func (c *Client) publishRequest(ctx context.Context, name string, o PublishOptio
 		NoDefaults:   o.NoDefaults,
 		Fresh:        o.Fresh,
 		SHA256:       o.SHA256,
+		ReadBack:     true,
 	}
 	if o.Definition != (Definition{}) {
 		r.Definition = publish.Attributes(o.Definition).Over(publish.Machine{}.Definition())

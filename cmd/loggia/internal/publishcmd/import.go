@@ -97,6 +97,14 @@ downloads nothing.`,
 		}
 		defer publisher.CheckImportedFirmware(cmd.Context(), v.Gallery, v.Image, v.Name)
 		err = awaitCreated(cmd.Context(), env, cl, v, goal)
+		if errors.Is(err, replication.ErrDamaged) { // it has reused damaged data, which a repeat repairs
+			request.FailIfExists = false
+			v, err = publisher.Import(cmd.Context(), request, from)
+			if err != nil {
+				return fmt.Errorf("%s has reused damaged data, and could not be repaired: %w", args[1], err)
+			}
+			err = awaitCreated(cmd.Context(), env, cl, v, goal)
+		}
 		// The node reads first, since its policy may refuse the URL, and a URL may work only once.
 		if err == nil && !o.fromDescriptor && !from.AsIs && strings.EqualFold(path.Ext(u.Path), ".ova") {
 			descriptor, err := fetchDescriptor(cmd.Context(), from)

@@ -158,6 +158,7 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 		Bases:        bases,
 		Fresh:        o.Fresh,
 		SHA256:       o.withSHA256,
+		ReadBack:     g.Waits() && !g.Home,
 	}, g, err
 }
 

@@ -152,6 +152,7 @@ func (m Migration) copyVersion(ctx context.Context, p *Plan, d *definitionPlan, 
 		_, err := m.Publisher.Cure(ctx, v.stored, request)
 		return err
 	}
+	request.ReadBack = true
 	_, err := m.Publisher.Publish(ctx, request)
 	return err
 }

@@ -54,6 +54,9 @@ type Request struct {
 	Bases   []string // GALLERY/IMAGE/VERSION to deduplicate against; nil lets the cluster choose
 	Fresh   bool     // do not resume an interrupted upload
 	SHA256  bool
+
+	// ReadBack makes Publish wait for the cluster's read-back of reused data, and upload damaged disks again.
+	ReadBack bool
 }
 
 // Source is one disk of a version.
@@ -95,7 +98,11 @@ func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
 	var release func()
 	r.Sources, release = reserveUploads(r.Sources, nameOf(r.Version))
 	defer release()
-	return p.ensure(ctx, r, fromDisks{p, r})
+	result, err := p.ensure(ctx, r, fromDisks{p, r})
+	if err != nil || !r.ReadBack {
+		return result, err
+	}
+	return p.verify(ctx, result, r)
 }
 
 // fromDisks is the origin of a version whose disks this process uploads.

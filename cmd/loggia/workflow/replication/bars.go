@@ -162,7 +162,7 @@ func RegionBar(r v1.RegionStatus) progress.Bar {
 	case remark != "":
 		b.Note += ", " + remark
 	}
-	if slices.ContainsFunc(r.Replicas, isReadingBack) {
+	if slices.ContainsFunc(r.Replicas, func(p v1.Replica) bool { return p.ReadingBack }) {
 		b.Note = "reading back"
 		b.Complete = false
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -45,10 +46,11 @@ type requirement struct {
 	kept     []string // must stay targets
 	count    int      // so many regions must be complete
 	all      bool     // regions that are added during the wait must be complete, too
+	readBack bool     // no replica may be waiting for its read-back
 }
 
 func (g Goal) requirement(v v1.Version) requirement {
-	r := requirement{count: max(g.Count, 1), all: g.All, kept: targetNames(g.Named)}
+	r := requirement{count: max(g.Count, 1), all: g.All, readBack: !g.Home, kept: targetNames(g.Named)}
 	for _, region := range g.Regions {
 		r.complete = append(r.complete, string(gallery.NormalizeRegion(region)))
 	}
@@ -80,6 +82,9 @@ func (r requirement) checkTargets(version string, targets []string) error {
 }
 
 func (r requirement) met(s v1.VersionStatus) bool {
+	if r.readBack && publish.ReadingBack(s) {
+		return false
+	}
 	done := regionsIn(s, "Completed")
 	return len(without(r.complete, done)) == 0 && len(done) >= r.count && (!r.all || len(done) == len(s.Regions))
 }

@@ -8,6 +8,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/exit"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -22,6 +23,9 @@ type Options struct {
 	// Progress, if set, gets each status of the version. Its StateAge is set if the node has no leader.
 	Progress func(v1.VersionStatus)
 }
+
+// ErrDamaged is in the chain of a wait's error if the version needs its data again.
+var ErrDamaged = errors.New("damaged")
 
 // errReached stops the event stream once the goal is met.
 var errReached = errors.New("reached")
@@ -72,6 +76,10 @@ func Wait(ctx context.Context, cl *client.Client, v v1.Version, g Goal, o Option
 		}
 		failed := regionsIn(last, "Failed")
 		if len(failed) > 0 && !o.ThroughFailures && len(failed)+len(regionsIn(last, "Completed")) == len(last.Regions) {
+			if publish.Damaged(last) {
+				return fmt.Errorf("%w: %s is %w in %s; publish it again to repair it (see loggia status %[2]s)", clierr.ErrSomeFailed,
+					nameOf(v), ErrDamaged, printable.Abridge(failed, MaxRegionLines))
+			}
 			return fmt.Errorf("%w: %s; replication keeps retrying (see loggia status %s)", clierr.ErrSomeFailed,
 				printable.Abridge(failed, MaxRegionLines), nameOf(v))
 		}

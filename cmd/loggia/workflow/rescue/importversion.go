@@ -153,6 +153,7 @@ func (d *definitionImport) create(ctx context.Context, entry *catalog.Version, w
 		request.Sources = append(request.Sources, source)
 	}
 	d.Observer.Starting(d.seen, d.total, entry.Name)
+	request.ReadBack = true
 	result, err := d.Publisher.Publish(ctx, request)
 	return result.Version, err
 }
