@@ -10,7 +10,7 @@ import (
 
 // Encryption configures the provider that wraps the data keys of encrypted versions in this region.
 type Encryption struct {
-	KeyFile  string        `yaml:"key_file"`  // file with the region's keys; new encryption sets need one outside the data directory, or Vault
+	KeyFile  string        `yaml:"key_file"`  // file with the region's keys; for new sets, it must be outside the data directory
 	CacheTTL time.Duration `yaml:"cache_ttl"` // how long an unwrapped data key is used before it is unwrapped again; default 5m
 	Vault    Vault         `yaml:"vault"`     // use Vault's transit engine instead of the key file
 

@@ -140,8 +140,6 @@ func changedDefaults(conn *connection.Settings, cmd *cobra.Command, cl *client.C
 		switch {
 		case err != nil:
 			return clierr.Usage(errors.New(strings.Replace(err.Error(), "--regions", "--default-regions", 1)))
-		case len(list) == 0:
-			return clierr.Usagef("--default-regions: name at least one region, or none to remove the default")
 		case len(list) == 1 && list[0] == "none":
 			regions = regions[:0]
 		}

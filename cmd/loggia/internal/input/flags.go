@@ -43,7 +43,7 @@ func ChangedText(cmd *cobra.Command, flag string) *string {
 // ChangedEndOfLife returns the new date if the user gave --end-of-life. The value "none" removes the date.
 func ChangedEndOfLife(cmd *cobra.Command) (*time.Time, error) {
 	text := ChangedText(cmd, "end-of-life")
-	if text == nil || *text == "" {
+	if text == nil {
 		return nil, nil
 	}
 	if *text == "none" {

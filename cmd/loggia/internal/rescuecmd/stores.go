@@ -3,7 +3,6 @@ package rescuecmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -110,9 +109,6 @@ func (f *storeFlags) check() error {
 }
 
 func openKeyFile(file string) (keyring.Offline, error) {
-	if file == "" {
-		return keyring.Offline{}, errors.New("must name a file")
-	}
 	settings := config.Encryption{KeyFile: file}
 	if err := keyring.CheckFiles(settings, ""); err != nil {
 		return keyring.Offline{}, err
