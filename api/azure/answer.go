@@ -14,6 +14,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/failure"
 	"loggia/internal/failure/failuretext"
+	"loggia/internal/printable"
 )
 
 // answer is the response of a route. A nil body means no content.
@@ -175,14 +176,15 @@ var sourceURLs = []string{
 	"properties.storageProfile.dataDiskImages.source.uri",
 }
 
-// render returns a resource as the caller may see it. The query of a source URL is a credential, so it is shown only
-// to callers who may write the resource. Those need it: Terraform compares it with its configuration.
+// render returns a resource as the caller may see it. The query of a source URL and a feed's secret in its path are
+// credentials, so they are shown only to callers who may write the resource. Terraform compares them with its configuration.
 func (r *request) render(k schema.Kind, s shown) schema.Tree {
 	out := schema.Render(k, r.version, s.tree)
 	for _, path := range sourceURLs {
 		rewriteText(out, path, func(link string) string {
-			bare, _, hasQuery := strings.Cut(link, "?")
-			if hasQuery && r.h.o.Access.Check(r.Context(), text(s.tree, "type")+"/write", text(s.tree, "id")) == nil {
+			bare, _, _ := strings.Cut(link, "?")
+			bare = printable.WithoutFeedSecrets(bare)
+			if bare != link && r.h.o.Access.Check(r.Context(), text(s.tree, "type")+"/write", text(s.tree, "id")) == nil {
 				return link
 			}
 			return bare

@@ -12,6 +12,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
 	"loggia/api/azure/template"
+	"loggia/internal/printable"
 )
 
 const (
@@ -350,7 +351,8 @@ func (c *bodyConverter) convertText(path, text string) string {
 		return "[" + other.idExpression() + "]"
 	}
 	isSource := slices.Contains(sourceURLs, path) && strings.Contains(text, "?")
-	if !isSource && !signedURL.MatchString(text) {
+	hasFeedSecret := printable.WithoutFeedSecrets(text) != text
+	if !isSource && !hasFeedSecret && !signedURL.MatchString(text) {
 		return template.Escape(text)
 	}
 	id := c.resource.id

@@ -86,6 +86,18 @@ func TestExportHasNoSignedURLs(t *testing.T) {
 	})
 }
 
+func TestExportHasNoFeedSecrets(t *testing.T) {
+	deploymentTest(t, func(w *workflow) {
+		const link = "https://a.example/feeds/files/f/loggia-feed.00000000-0000-4000-8000-000000000001.hidden/i/i-1.0.0.raw"
+		w.do("PUT", computeInGroup+"/images/m", `{"location":"north","properties":{"storageProfile":{"osDisk":{"osType":"Linux","blobUri":"`+link+`"}}}}`)
+		text, warnings := w.exportGroup(`{"resources":["*"],"options":"SkipAllParameterization"}`)
+		if got := text + template.Encode(warnings); strings.Contains(got, "hidden") {
+			t.Errorf("got %s", got)
+		}
+		w.contains(warnings, "images_m_blobUri")
+	})
+}
+
 func TestExportHasOnlyWhatTheCallerMayRead(t *testing.T) {
 	deploymentTest(t, func(w *workflow) {
 		w.do("PATCH", baseSnapshot, `{"tags":{"t":"private"}}`)

@@ -82,11 +82,3 @@ func List[T ~string](names []T) string {
 	}
 	return strings.Join(shown, ", ")
 }
-
-// URL replaces the query and fragment of a URL, which often carry a signature or a token.
-func URL(url string) string {
-	if i := strings.IndexAny(url, "?#"); i >= 0 {
-		return url[:i] + "?REDACTED"
-	}
-	return url
-}
