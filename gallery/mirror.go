@@ -55,6 +55,10 @@ type MirrorStatus struct {
 	Rejected *MirrorRejection `cbor:"9,keyasint,omitempty" since:"12"`
 	// Signed is the time of the newest PGP signature that was accepted. A new build must not have an older one.
 	Signed time.Time `cbor:"10,keyasint,omitzero" since:"13"`
+	// Modified is the newest date that an accepted file had on its server. A new build at its URL must not be older.
+	Modified time.Time `cbor:"11,keyasint,omitzero" since:"20"`
+	// PassedOver is the redacted URL of a newer folder in which the last successful check found no match.
+	PassedOver string `cbor:"12,keyasint,omitempty" since:"20"`
 }
 
 // MirrorRejection is a file that was downloaded and could not be used. While the source offers the same file, checks
@@ -84,6 +88,8 @@ type MirrorImport struct {
 	File   MirrorFile    `cbor:"5,keyasint,omitzero" since:"12"`
 	Source digest.Digest `cbor:"6,keyasint,omitzero" since:"12"` // see Mirror.SourceKey
 	Signed time.Time     `cbor:"7,keyasint,omitzero" since:"13"` // time of the list's or the file's PGP signature
+
+	Modified time.Time `cbor:"8,keyasint,omitzero" since:"20"` // the file's date on its server
 }
 
 // Validate checks the rules that do not depend on other rows, except the form of the URLs, since URL parsing can differ between releases.
@@ -101,16 +107,20 @@ func (m *Mirror) Validate() error {
 }
 
 // InheritStatus gives m the status of the mirror that it replaces. Signature times carry over only if m has a keyring
-// and the same paths, since another series of builds has its own dates.
+// and the same paths, and file dates only if it has the same file path, since another series of builds has its own dates.
 func (m *Mirror) InheritStatus(old *Mirror) {
 	m.Status = old.Status
-	if m.Keyring != "" && urlPath(m.URL) == urlPath(old.URL) && urlPath(m.Checksums) == urlPath(old.Checksums) {
-		return
-	}
-	m.Status.Signed = time.Time{}
+	var pending MirrorImport
 	if old.Status.Pending != nil {
-		pending := *old.Status.Pending
-		pending.Signed, m.Status.Pending = time.Time{}, &pending
+		pending = *old.Status.Pending
+		m.Status.Pending = &pending
+	}
+	sameFile := urlPath(m.URL) == urlPath(old.URL)
+	if !sameFile {
+		m.Status.Modified, pending.Modified = time.Time{}, time.Time{}
+	}
+	if !sameFile || m.Keyring == "" || urlPath(m.Checksums) != urlPath(old.Checksums) {
+		m.Status.Signed, pending.Signed = time.Time{}, time.Time{}
 	}
 }
 

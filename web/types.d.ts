@@ -163,7 +163,7 @@ interface Feed {
 interface Mirror {
   gallery: string; image: string; url: string; checksums: string; member?: string; intervalSeconds: number; location?: string;
   state: string; error?: string; version?: string; importing?: string; checked?: string;
-  keyring?: string; waiting?: string; offered?: string; offeredRevoked?: boolean;
+  keyring?: string; waiting?: string; offered?: string; offeredRevoked?: boolean; passedOver?: string;
 }
 
 interface Token { id: string; name: string; principal?: string; secret?: string; created: string; expires?: string }

@@ -69,6 +69,7 @@ func toMirrorPreview(p resource.MirrorPreview) v1.MirrorPreview {
 		FileSigned: p.File.Signature != "",
 		Location:   string(p.Location),
 		CheckedIn:  string(p.CheckedIn),
+		PassedOver: p.PassedOver,
 	}
 	if p.Known != nil {
 		out.Version = p.Known.String()
@@ -110,6 +111,7 @@ func toMirror(m resource.Mirror) v1.Mirror {
 		Checked:        s.Checked,
 		NextCheck:      s.Due,
 		File:           m.File,
+		PassedOver:     s.PassedOver,
 		Waiting:        m.Waiting,
 		OfferedRevoked: m.OffersRevoked,
 		Orphaned:       m.Orphaned,
@@ -133,6 +135,8 @@ func toMirror(m resource.Mirror) v1.Mirror {
 		out.State = v1.MirrorChecking
 	case m.Problem != "":
 		out.State = v1.MirrorFailing
+	case s.PassedOver != "":
+		out.State = v1.MirrorBehind
 	}
 	return out
 }

@@ -27,6 +27,7 @@ type MirrorPreview struct {
 	List, Checksum      string
 	Signer              string           // fingerprint of the key that signed the list
 	Known               *gallery.Version // the version that was made from the file
+	PassedOver          string           // see v1.Mirror
 }
 
 // CheckMirror validates a mirror, including the form of its URLs.

@@ -7,12 +7,13 @@ const (
 	MirrorChecking  = "checking" // the list is about to be read
 	MirrorImporting = "importing"
 	MirrorCurrent   = "current"
+	MirrorBehind    = "behind" // it has the highest match, but a newer folder has none; see Mirror.PassedOver
 	MirrorFailing   = "failing"
 	MirrorWaiting   = "waiting" // expiry is held, as after a restore
 )
 
 // MirrorSettings say what a mirror follows. In the paths of both URLs, * matches any part of a segment, and the highest
-// match in natural order is used. Only callers who may change the mirror see the URLs' queries.
+// match in natural order is used. Only callers who may change the mirror see the URLs' queries and feed secrets.
 type MirrorSettings struct {
 	URL             string `json:"url"`
 	Checksums       string `json:"checksums"`                 // URL of a list with the file's SHA-256 or SHA-512; optional
@@ -44,6 +45,8 @@ type Mirror struct {
 	File    string `json:"file,omitempty"`    // URL of Version's file, if URL has wildcards
 	Waiting string `json:"waiting,omitempty"` // the reason for the state waiting
 	Offered string `json:"offered,omitempty"` // the version whose content the source had at the last successful check
+	// PassedOver is the URL of a newer folder or file that led to no match. The vendor may be preparing it, or use other names.
+	PassedOver string `json:"passedOver,omitempty"`
 	// OfferedRevoked says that this version is revoked, or was when it was deleted.
 	OfferedRevoked bool `json:"offeredRevoked,omitempty"`
 	// Orphaned says that it cannot import, because its creator's token, principal or role has ended.
@@ -63,4 +66,5 @@ type MirrorPreview struct {
 	Version    string `json:"version,omitempty"`    // set if the file was imported before
 	Location   string `json:"location"`             // the region that would download
 	CheckedIn  string `json:"checkedIn"`            // the region whose imports configuration the preview used
+	PassedOver string `json:"passedOver,omitempty"` // see Mirror
 }

@@ -53,6 +53,9 @@ type MirrorReport struct {
 	File gallery.MirrorFile `cbor:"6,keyasint,omitzero" since:"12"`
 	// Signed is the time of the PGP signature. That of File.Signature is unverified until the import succeeds.
 	Signed time.Time `cbor:"7,keyasint,omitzero" since:"13"`
+	// Modified is the file's date on its server, and PassedOver the redacted URL of a newer folder without a match.
+	Modified   time.Time `cbor:"8,keyasint,omitzero" since:"20"`
+	PassedOver string    `cbor:"9,keyasint,omitempty" since:"20"`
 }
 
 func (*MirrorPut) Kind() Kind    { return KindMirrorPut }
@@ -69,6 +72,9 @@ func (c *MirrorSync) Check() error { return checkImageRef(c.Image) }
 func (c *MirrorReport) Check() error {
 	if len(c.Error) > gallery.MaxLastError {
 		return invalid("error", "must have at most %d bytes", gallery.MaxLastError)
+	}
+	if len(c.PassedOver) > gallery.MaxText {
+		return invalid("passedOver", "must have at most %d bytes", gallery.MaxText)
 	}
 	if c.Error != "" {
 		return nil

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feature"
+	"loggia/internal/printable"
 )
 
 var mirrors = &table[gallery.Mirror]{name: "mirror", key: func(m *gallery.Mirror) []byte { return imageKey(m.Image) }}
@@ -37,17 +40,31 @@ func ImportedByMirror(v *View, row *gallery.ImageVersion) bool {
 	return row.Imports[0].Options.Mirrored || m != nil && m.Status.Pending != nil && m.Status.Pending.ID == row.Imports[0].ID
 }
 
+// VerifiedSource returns the key under which a build history records that an import has read a file at its URL. A checksum
+// alone would let any URL pass for the file, as long as the mirror reads the same list.
+func VerifiedSource(v *View, i gallery.MirrorImport) digest.Digest {
+	if i.Checksum == "" || i.Source.IsZero() || v.Cluster().Version < feature.CurrentMirrors {
+		return i.Source
+	}
+	return digest.Of(append(i.Source[:], i.File.URL...))
+}
+
 // MirroredVersion returns the version that was made from a file, and whether there is one. It may have been deleted.
 func MirroredVersion(v *View, m *gallery.Mirror, checksum string, f gallery.MirrorFile) (gallery.Version, bool) {
 	source := m.SourceKey(checksum, f)
+	verified := VerifiedSource(v, gallery.MirrorImport{Checksum: checksum, File: f, Source: source})
+	last := m.Status.Last
+	isLast := last != nil && last.Source == source && last.File.URL == f.URL
 	if h := BuildHistory(v, m.Image); h != nil {
 		for _, b := range h.Builds {
-			if slices.Contains(b.Sources, source) {
+			// A build has the plain key if it was revoked during its import, or imported below cluster version 20.
+			plainCounts := b.Content.IsZero() || isLast
+			if slices.Contains(b.Sources, verified) || plainCounts && slices.Contains(b.Sources, source) {
 				return b.Version, true
 			}
 		}
 	}
-	if last := m.Status.Last; last != nil && last.Source.IsZero() && checksum != "" && last.Checksum == checksum {
+	if last != nil && last.Source.IsZero() && checksum != "" && last.Checksum == checksum {
 		return last.Version, true // imported below cluster version 12
 	}
 	return gallery.Version{}, false
@@ -65,13 +82,14 @@ func BuildRevoked(v *View, ref gallery.VersionRef) bool {
 // MirrorProblem returns why a mirror does not keep its image current, or "". A delay that an expiry hold causes is not
 // reported.
 func MirrorProblem(v *View, m *gallery.Mirror, now time.Time) string {
+	problem := m.Problem(now)
 	switch {
 	case v.Region(m.Location) == nil:
 		return "its region " + string(m.Location) + " was removed"
 	case v.ExpiryHold() != nil:
-		return m.Status.Error
+		problem = m.Status.Error
 	}
-	return m.Problem(now)
+	return printable.WithoutFeedSecrets(problem) // releases up to 0.11.0 stored them
 }
 
 // MirrorWait returns why all mirrors are paused, or "".

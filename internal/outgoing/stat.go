@@ -3,24 +3,19 @@ package outgoing
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 )
-
-// minModifiedAge is how old a Last-Modified must be to identify a file, which can change twice within one second.
-const minModifiedAge = 2 * time.Second
 
 // Info is what a server says about a file.
 type Info struct {
 	Size int64 // -1 if unknown
 	// Validator is an opaque value that changes when the file does. It is empty if the server offers none.
 	Validator string
+	Modified  time.Time // in UTC; zero if it is unknown, in the future or a placeholder such as 1970
 }
 
 // Stat describes a file without downloading it.
@@ -41,7 +36,7 @@ func (c *Client) Stat(ctx context.Context, url string) (Info, error) {
 
 // InfoOf describes the file of a successful response.
 func InfoOf(resp *http.Response) Info {
-	out := Info{Size: resp.ContentLength}
+	out := Info{Size: resp.ContentLength, Modified: modified(resp)}
 	if size, ok := total(resp); ok {
 		out.Size = size
 	}
@@ -50,29 +45,6 @@ func InfoOf(resp *http.Response) Info {
 		if redirected := resp.Request.Response != nil; !redirected {
 			out.Validator = all[len(all)-1]
 		}
-	}
-	return out
-}
-
-// validators lists the usable validators of a response: Last-Modified, the ETag, and both combined. After a redirect
-// only the first is reliable, because the servers of a mirror network agree on Last-Modified and not on the ETag.
-func validators(resp *http.Response) (out []string) {
-	add := func(value string) {
-		sum := sha256.Sum256([]byte(value))
-		out = append(out, hex.EncodeToString(sum[:16]))
-	}
-	now, err := http.ParseTime(resp.Header.Get("Date"))
-	if err != nil {
-		now = time.Now()
-	}
-	if t, err := http.ParseTime(resp.Header.Get("Last-Modified")); err == nil && t.Unix() > 0 && now.Sub(t) >= minModifiedAge {
-		add(t.UTC().Format(time.RFC3339))
-	}
-	if etag := resp.Header.Get("ETag"); strings.HasPrefix(etag, `"`) {
-		add(etag)
-	}
-	if len(out) == 2 {
-		add(out[0] + out[1])
 	}
 	return out
 }

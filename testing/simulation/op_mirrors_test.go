@@ -22,6 +22,7 @@ func init() {
 	register(
 		operation{"change a vendor's file", 3, (*sim).changeVendorFile},
 		operation{"offer an earlier build again", 3, with((*sim).repeatVendorFile)},
+		operation{"reach a vendor's server that lags", 1, with((*sim).lagVendorFile)},
 	)
 }
 
@@ -32,8 +33,14 @@ type mirror struct {
 	builds []version // oldest first; deleted ones are gone for good
 }
 
-// vendorFiles are the vendor's disk, and the disk whose checksum it lists.
-type vendorFiles struct{ disk, listed []byte }
+// vendorFiles are the vendor's disk, the disk whose checksum it lists, and the date of the former.
+type vendorFiles struct {
+	disk, listed []byte
+	modified     time.Time
+}
+
+// vendorDate is the date of every build, except that of a server that lags.
+var vendorDate = time.Date(2001, 2, 3, 4, 5, 6, 0, time.UTC)
 
 const (
 	mirrorGallery  = "mirrored"
@@ -49,7 +56,8 @@ func (m mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("ETag", fmt.Sprintf(`"%x"`, sha256.Sum256(files.disk)))
-	http.ServeContent(w, r, "disk.raw", time.Time{}, bytes.NewReader(files.disk))
+	w.Header().Set("Date", vendorDate.Add(time.Hour).Format(http.TimeFormat)) // virtual time starts in 2000
+	http.ServeContent(w, r, "disk.raw", files.modified, bytes.NewReader(files.disk))
 }
 
 func (m mirror) check(s *sim) {
@@ -100,7 +108,7 @@ func (m mirror) expectBuilds(s *sim) {
 
 func (s *sim) createMirror(first []byte) mirror {
 	m := mirror{owner: s.createTenant("cat"), served: new(atomic.Pointer[vendorFiles])}
-	m.served.Store(&vendorFiles{first, first})
+	m.served.Store(&vendorFiles{first, first, vendorDate})
 	listener, err := s.net.Host(vendorIP).Listen("80")
 	s.require(err)
 	server := &http.Server{Handler: m}
@@ -132,7 +140,7 @@ func (s *sim) changeVendorFile() {
 	m, ok := some[mirror](s)
 	switch held := s.expiryHeld(); {
 	case held && ok: // as after a restore, the mirror must wait
-		before := m.served.Swap(&vendorFiles{data, data})
+		before := m.served.Swap(&vendorFiles{data, data, vendorDate})
 		<-time.After(mirrorInterval + time.Minute)
 		m.check(s)
 		m.served.Store(before)
@@ -142,19 +150,19 @@ func (s *sim) changeVendorFile() {
 	case !ok:
 		m = s.createMirror(data)
 	case s.oneIn(3): // the list changes before the file
-		m.served.Store(&vendorFiles{m.served.Load().disk, data})
+		m.served.Store(&vendorFiles{m.served.Load().disk, data, vendorDate})
 		m.sync(s, v1.MirrorFailing)
 	case s.oneIn(2):
 		l := lock{m.owner, m.gallery().id(), "ReadOnly"}
 		s.putLock(l)
-		m.served.Store(&vendorFiles{data, data})
+		m.served.Store(&vendorFiles{data, data, vendorDate})
 		<-time.After(mirrorInterval + time.Minute)
 		m.await(s, v1.MirrorFailing)
 		m.expectBuilds(s)
 		s.unlock(l)
 	}
 	s.startMishap()
-	m.served.Store(&vendorFiles{data, data})
+	m.served.Store(&vendorFiles{data, data, vendorDate})
 	got := m.sync(s, v1.MirrorCurrent)
 	v := version{gallery: mirrorGallery, image: "os", name: got.Version}
 	v.content = content{owner: m.owner, id: m.gallery().id() + "/images/os/versions/" + v.name, data: data,
@@ -168,6 +176,19 @@ func (s *sim) changeVendorFile() {
 			_, err := c.SyncMirror(ctx, mirrorGallery, "os")
 			return err
 		}})
+}
+
+// lagVendorFile offers a build that is older than all others and that the mirror has never seen.
+func (s *sim) lagVendorFile(m mirror) {
+	if s.expiryHeld() {
+		return
+	}
+	m.sync(s, v1.MirrorCurrent) // so that the mirror knows the date of the current build
+	data := append(servetest.Solid(s.rand, 24<<10), make([]byte, 1<<20-24<<10)...)
+	current := m.served.Swap(&vendorFiles{data, data, vendorDate.Add(-time.Hour)})
+	m.sync(s, v1.MirrorFailing)
+	m.served.Store(current)
+	m.check(s)
 }
 
 // repeatVendorFile lets the vendor fall back to an earlier build. Its version may have been revoked or deleted, and the
@@ -199,6 +220,6 @@ func (s *sim) repeatVendorFile(m mirror) {
 		m.put(s)
 	}
 	s.note("    the vendor offers %s again", v)
-	m.served.Store(&vendorFiles{v.data, v.data})
+	m.served.Store(&vendorFiles{v.data, v.data, vendorDate})
 	m.check(s)
 }

@@ -1,13 +1,14 @@
 package mirror
 
 import (
-	"cmp"
 	"html"
 	"net/url"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"loggia/internal/printable"
 )
 
 // pattern is a URL whose path segments may contain the wildcard *. Its methods do not change it.
@@ -27,11 +28,16 @@ func parsePattern(text string) (p pattern) {
 	return p
 }
 
-// String returns the URL without its query, for messages.
-func (p pattern) String() string { return p.origin + "/" + strings.Join(p.segments, "/") }
+// String returns the URL without its query and without the secret of a feed, for messages.
+func (p pattern) String() string {
+	p.query = ""
+	return printable.URL(p.url(""))
+}
 
 // url returns the URL with a suffix after its path.
-func (p pattern) url(suffix string) string { return p.String() + suffix + p.query }
+func (p pattern) url(suffix string) string {
+	return p.origin + "/" + strings.Join(p.segments, "/") + suffix + p.query
+}
 
 func (p pattern) path() string { return unescape("/" + strings.Join(p.segments, "/")) }
 
@@ -44,6 +50,14 @@ func (p pattern) firstWildcard() int {
 func (p pattern) directory(i int) pattern {
 	p.segments = append(p.segments[:i:i], "")
 	return p
+}
+
+// upTo returns segment i as a directory, or the file if that is the last segment.
+func (p pattern) upTo(i int) pattern {
+	if i == len(p.segments)-1 {
+		return p
+	}
+	return p.directory(i + 1)
 }
 
 // with replaces the segments from i on by names.
@@ -129,29 +143,6 @@ func splitMatch(segment, name string) (matches []string, ok bool) {
 		matches = append(matches, unescape(parts[n-1])+match)
 	}
 	return matches, true
-}
-
-// compareNatural orders runs of digits by their value, so that 9 comes before 10, and everything else by bytes.
-func compareNatural(a, b string) int {
-	const digits = "0123456789"
-	x, y := a, b
-	for x != "" && y != "" {
-		n := len(x) - len(strings.TrimLeft(x, digits))
-		m := len(y) - len(strings.TrimLeft(y, digits))
-		order := cmp.Compare(x[0], y[0])
-		if n > 0 && m > 0 {
-			left, right := strings.TrimLeft(x[:n], "0"), strings.TrimLeft(y[:m], "0")
-			order = cmp.Or(cmp.Compare(len(left), len(right)), strings.Compare(left, right))
-		} else {
-			n = 1
-			m = 1
-		}
-		if order != 0 {
-			return order
-		}
-		x, y = x[n:], y[m:]
-	}
-	return cmp.Or(cmp.Compare(len(x), len(y)), strings.Compare(a, b))
 }
 
 var link = regexp.MustCompile(`(?i)\shref\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s>]+))`)

@@ -7,7 +7,9 @@ import (
 )
 
 func TestNaturalOrder(t *testing.T) {
-	sorted := []string{"", "3.9.1", "3.10", "3.10.0", "3.010.1", "3.10.1", "9", "10", "99999999999999999999998", "99999999999999999999999", "test"}
+	sorted := []string{"", "3.9.1", "3.10~1", "3.10.dev1", "3.10a1", "3.10_Beta", "3.10b2", "3.10-beta3", "3.10-pre", "3.10rc1",
+		"3.10-rc1-x64", "3.10_RC2", "3.10-rc10", "3.10", "3.10-RELEASE", "3.10-device", "3.10-src", "3.10-x64", "3.10.0", "3.010.1",
+		"3.10.1", "3.10a", "9", "10", "99999999999999999999998", "99999999999999999999999", "test"}
 	for i, a := range sorted {
 		for j, b := range sorted {
 			if got := compareNatural(a, b); got < 0 != (i < j) || got == 0 != (i == j) {
@@ -40,6 +42,18 @@ func TestIndexNames(t *testing.T) {
 	if got, want := indexNames([]byte(indexPage), "/pub/releases/"), []string{"10", "11", "9", "a b&c"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+func FuzzNaturalOrder(f *testing.F) {
+	f.Add("3.10-rc1", "3.10b2", "3.010~")
+	f.Fuzz(func(t *testing.T, a, b, c string) {
+		if compareNatural(a, b) != -compareNatural(b, a) || compareNatural(a, b) == 0 && a != b {
+			t.Errorf("%q and %q have no order", a, b)
+		}
+		if compareNatural(a, b) < 0 && compareNatural(b, c) < 0 && compareNatural(a, c) >= 0 {
+			t.Errorf("%q, %q and %q form a cycle", a, b, c)
+		}
+	})
 }
 
 // Whatever an index says, a match stays in its directory on the same origin.

@@ -37,7 +37,7 @@ func (s site) find(t *testing.T, m gallery.Mirror) (Offer, error) {
 	if m.URL = server.URL + "/" + m.URL + "?sig=SECRET"; m.Checksums != "" {
 		m.Checksums = server.URL + "/" + m.Checksums + "?sig=SECRET"
 	}
-	offer, err := findOffer(t.Context(), web, &m, func(string) bool { return false })
+	offer, err := findOffer(t.Context(), web, &m, func(Offer) bool { return false })
 	if err != nil && strings.Contains(err.Error(), "SECRET") {
 		t.Errorf("the error has the query: %v", err)
 	}
@@ -110,6 +110,10 @@ func TestVendorLayouts(t *testing.T) {
 			}
 			if c.list != "" && offer.Checksum != "sha256:"+sum256("new") && offer.Checksum != "sha512:"+sum512("new") {
 				t.Errorf("checksum %s", offer.Checksum)
+			}
+			if want := map[string]string{"Fedora": "/releases/43/", "no list": "/2/"}[name]; !strings.HasSuffix(offer.PassedOver, want) ||
+				want == "" && offer.PassedOver != "" {
+				t.Errorf("passed over %q, want %q", offer.PassedOver, want)
 			}
 			if signed := offer.Signer != "" || offer.File.Signature != ""; signed != c.signed {
 				t.Errorf("signatures: %+v", offer)
@@ -192,7 +196,8 @@ func TestOrderIgnoresLiteralSuffix(t *testing.T) {
 	for _, c := range [][3]string{
 		{"os-*.qcow2", "os-24.04.qcow2", "os-24.04.1.qcow2"}, {"os-*_amd64.img", "os-3.9_amd64.img", "os-3.9.1_amd64.img"},
 		{"os-*_r*.img", "os-3.9_r7.img", "os-3.9.1_r0.img"}, {"os-1*.img", "os-19.img", "os-100.img"},
-		{"*_x/d.img", "3.9_x/d.img", "3.9.1_x/d.img"},
+		{"*_x/d.img", "3.9_x/d.img", "3.9.1_x/d.img"}, {"os-*-x64.img", "os-3.10.0_rc1-x64.img", "os-3.10.0-x64.img"},
+		{"*/d.img", "43_Beta/d.img", "43/d.img"},
 	} {
 		pattern, older, newer := c[0], c[1], c[2]
 		files := site{older: "old", newer: "new", "SUMS": gnu("old", older) + gnu("new", newer)}

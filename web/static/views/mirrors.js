@@ -18,7 +18,7 @@ const MIN_INTERVAL = 60, MAX_INTERVAL = 90 * 86400; // seconds, as the cluster r
 const MAX_WATCHED_IMPORTS = 10; // each takes a request per second
 
 /** @type {Record<string, Tone>} */
-const TONES = { checking: 'info', importing: 'info', current: 'ok', failing: 'bad', waiting: 'warn' };
+const TONES = { checking: 'info', importing: 'info', current: 'ok', behind: 'warn', failing: 'bad', waiting: 'warn' };
 
 /** @param {string} gallery @param {string} image */
 const mirrorPath = (gallery, image) => `${resourcePath(gallery, image)}/mirror`;
@@ -27,8 +27,8 @@ const mirrorPath = (gallery, image) => `${resourcePath(gallery, image)}/mirror`;
 const settingsOf = ({ url, checksums, member, intervalSeconds, location, keyring }) =>
   JSON.stringify([url, checksums, member, intervalSeconds, location, keyring]);
 
-/** A query often holds a signature or a token. @param {string} url */
-const withoutQuery = (url) => url.replace(/\?.*/, '?REDACTED');
+/** A query often holds a signature or a token, and the path of a Loggia feed its secret. @param {string} url */
+const redacted = (url) => url.replace(/\?.*/, '?REDACTED').replace(/loggia-feed\.[0-9a-f]{8}-[\w.-]*/g, 'loggia-feed.REDACTED');
 
 /** @param {Mirror} mirror */
 const skipped = ({ offered, offeredRevoked, version }) => offered && (offeredRevoked || offered !== version) &&
@@ -56,9 +56,9 @@ export default async function mirrorsView(name) {
       texts: ({ image, url, state }) => [image, url, state],
       row: (mirror) => [
         link(href(resourcePath(name, mirror.image)), mirror.image),
-        [prose(withoutQuery(mirror.url)), detail(`Every ${period(mirror.intervalSeconds)}`, mirror.checked && `, last checked ${ago(mirror.checked)}`)],
+        [prose(redacted(mirror.url)), detail(`Every ${period(mirror.intervalSeconds)}`, mirror.checked && `, last checked ${ago(mirror.checked)}`)],
         [badge(TONES[mirror.state] ?? 'plain', mirror.state), mirror.importing, detail(mirror.waiting ?? mirror.error ?? skipped(mirror)),
-          imports.get(mirror)?.map(importView)],
+          mirror.passedOver && detail(`${mirror.passedOver} is newer and has no match.`), imports.get(mirror)?.map(importView)],
         mirror.version && link(href(resourcePath(name, mirror.image, mirror.version)), mirror.version),
         h('div.actions', {}, may('sync/action') && button('Check now', () => sync(mirror)),
           may('write') && button('Edit', () => edit(name, [], mirror)), may('delete') && button('Remove', () => remove(mirror), 'danger')),

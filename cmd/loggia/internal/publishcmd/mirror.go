@@ -101,7 +101,8 @@ and your current rights. Content that the image has or had, such as a revoked ve
 imports configuration must allow both URLs. A missing image is created for Linux on x64.
 
 In the paths of both URLs, * matches any part of a segment. It is matched against the checksum list or the server's
-directory index, and the highest match in natural order wins. Try a pattern with --dry-run.
+directory index, and the highest match in natural order wins. A release is above its candidates. Try a pattern
+with --dry-run.
 
 With --keyring, the list or the file must have a PGP signature by one of its keys. An existing mirror keeps its
 keyring unless you give --keyring or --remove-keyring.
@@ -173,7 +174,8 @@ func previewMirror(ctx context.Context, ui *output.Printer, cl *client.Client, g
 		result = "would be skipped: it has the content of version " + p.Version
 	}
 	return ui.Print(p, mirrorTable([][2]string{{"File", printable.URL(p.URL)}, {"Size", bytes}, {"Checksum", p.Checksum},
-		{"Checksums", printable.URL(p.Checksums)}, {"Signature", signature}, {"Region", p.Location}, {"Result", result}}))
+		{"Checksums", printable.URL(p.Checksums)}, {"Signature", signature}, {"Region", p.Location}, {"Result", result},
+		{"Passed over", passedOver(p.PassedOver)}}))
 }
 
 func mirrorSync(env *cli.Env) *cobra.Command {
@@ -217,7 +219,8 @@ func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v
 	}
 	board.Close()
 
-	if m.State == v1.MirrorCurrent && announced != "" && announced != m.Version && m.Offered != "" {
+	checked := m.State == v1.MirrorCurrent || m.State == v1.MirrorBehind
+	if checked && announced != "" && announced != m.Version && m.Offered != "" {
 		fmt.Fprintf(ui.Err, "the file has the content of version %s, so no version was added\n", m.Offered)
 	}
 	publish.New(ui, cl).CheckImportedFirmware(ctx, m.Gallery, m.Image, m.Version)
@@ -278,11 +281,19 @@ func showMirror(ui *output.Printer, m v1.Mirror) error {
 	}
 	return ui.Print(m, mirrorTable([][2]string{
 		{"Image", m.Gallery + "/" + m.Image}, {"State", m.State}, {"Waiting", m.Waiting}, {"Error", m.Error},
+		{"Passed over", passedOver(m.PassedOver)},
 		{"Source", source}, {"Importing", m.Importing}, {"Version", m.Version}, {"File", m.File}, {"Checksum", m.Checksum},
 		{"URL", printable.URL(m.URL)}, {"Checksums", printable.URL(m.Checksums)}, {"PGP keys", keys}, {"Member", m.Member},
 		{"Region", m.Location}, {"Interval", textinput.FormatDuration(time.Duration(m.IntervalSeconds) * time.Second)},
 		{"Checked", printable.Time(m.Checked)}, {"Next check", printable.Time(m.NextCheck)}, {"Runs as", m.CreatedBy},
 	}))
+}
+
+func passedOver(url string) string {
+	if url == "" {
+		return ""
+	}
+	return url + " is newer and has no match; if the vendor has renamed its files, run loggia mirror create with new URLs"
 }
 
 // mirrorTable omits the fields without a value.

@@ -148,8 +148,8 @@ func (s *session) finishExport(f *File) {
 			settings.Version = ""
 		case *Mirror:
 			settings.URL, settings.Checksums = printable.URL(settings.URL), printable.URL(settings.Checksums)
-			if isRedacted(settings.URL) || isRedacted(settings.Checksums) {
-				s.notef("left out: the URL queries of %s, which may be secret; apply keeps the stored ones", r.address)
+			if printable.IsRedacted(settings.URL) || printable.IsRedacted(settings.Checksums) {
+				s.notef("left out: the secrets in the URLs of %s; apply keeps the stored ones", r.address)
 			}
 		}
 	}

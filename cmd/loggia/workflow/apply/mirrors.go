@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	apiresource "loggia/api/resource"
@@ -37,8 +36,6 @@ func (s *session) readMirrors(ctx context.Context, f *File) error {
 	return s.tolerate(kindMirror, scope{}, err)
 }
 
-func isRedacted(url string) bool { return strings.Contains(url, "?") && url == printable.URL(url) }
-
 func (m *Mirror) normalize(address) error {
 	interval := cmp.Or(m.Interval, gallery.DefaultMirrorInterval)
 	m.Interval = m.Interval.Truncate(time.Second)
@@ -62,23 +59,23 @@ func (m *Mirror) normalize(address) error {
 	})
 }
 
-// adopt fills in the queries that an export has redacted. A stored query is never sent to another URL.
+// adopt fills in the secrets that an export has redacted. A stored secret is never sent to another URL.
 func (m *Mirror) adopt(_ context.Context, s *session, c *Change) error {
 	old, exists := c.old.(*Mirror)
 	if !exists {
-		c.skip = isRedacted(m.URL) || isRedacted(m.Checksums)
+		c.skip = printable.IsRedacted(m.URL) || printable.IsRedacted(m.Checksums)
 		if c.skip {
-			c.warnf("it is not created, because its URL has a redacted query; declare the whole URL, or run loggia mirror create once")
+			c.warnf("it is not created, because its URL is redacted; declare the whole URL, or run loggia mirror create once")
 		}
 		return nil
 	}
 	s.planRevival(c)
 	adopt := func(key string, want *string, stored string) error {
 		switch {
-		case printable.URL(*want) == printable.URL(stored) && (isRedacted(*want) || isRedacted(stored)):
+		case *want == printable.URL(stored) || printable.URL(*want) == stored:
 			*want = stored // which the cluster redacts for a caller who may not change it
-		case isRedacted(*want):
-			return refusef(gallery.ErrConflict, key, "has a redacted query, but differs from the stored URL; declare the whole URL")
+		case printable.IsRedacted(*want):
+			return refusef(gallery.ErrConflict, key, "is redacted, but differs from the stored URL; declare the whole URL")
 		}
 		return nil
 	}
@@ -100,11 +97,13 @@ func (s *session) planRevival(c *Change) {
 		c.warnf(orphaned+"to revive it, apply the file with the right to change it, and without a ReadOnly lock", m.CreatedBy)
 	case m.Error != "":
 		c.warnf("it is failing: %s", m.Error)
+	case m.PassedOver != "":
+		c.warnf("it finds no match in %s, which is newer", m.PassedOver)
 	}
 }
 
 func (m *Mirror) check(_ context.Context, _ *session, c *Change) error {
-	if isRedacted(m.URL) || isRedacted(m.Checksums) {
+	if printable.IsRedacted(m.URL) || printable.IsRedacted(m.Checksums) {
 		return refusef(gallery.ErrForbidden, "", "you may not change this mirror")
 	}
 	if c.changes("checksums") && m.Checksums == "" {

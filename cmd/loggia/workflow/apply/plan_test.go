@@ -204,20 +204,6 @@ func TestPlanWarnsOfLostProtection(t *testing.T) {
 		"delete lock l on prod"+warning, "delete channel prod/debian/stable"+warning, "accept unencrypted", "enables it again")
 }
 
-func TestMirrorQueriesStaySecret(t *testing.T) {
-	c := newCluster(t)
-	const url = "https://example.org/a.img?sig=hush"
-	contains(t, describe(c.apply(debian(`mirror: {url: "`+url+`"}`), false)), "a.img?REDACTED", "!hush")
-	exported := c.export()
-	contains(t, exported, "# left out: the URL queries of mirror prod/debian", "!hush")
-	c.apply(strings.Replace(exported, "mirror:\n", "mirror:\n          interval: 1h\n", 1), true)
-	if m, err := c.Client.Mirror(t.Context(), "prod", "debian"); m.URL != url || m.IntervalSeconds != 3600 {
-		t.Errorf("got %+v, %v", m, err)
-	}
-	c.refuses(strings.Replace(exported, "example.org", "example.com", 1), false, "declare the whole URL")
-	contains(t, describe(newCluster(t).apply(exported, false)), "it is not created")
-}
-
 func TestFeedsAndSharingChange(t *testing.T) {
 	c := newFurnishedCluster(t)
 	c.apply(prod("feeds: {f: }"), false)

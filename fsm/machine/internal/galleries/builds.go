@@ -80,9 +80,9 @@ func discardKnownBuild(e *apply.Entry, importing, finished *gallery.ImageVersion
 		return false
 	}
 	if m := e.Mirror(image); m != nil && m.Status.Pending != nil && m.Status.Pending.ID == importing.Imports[0].ID {
-		row := *m
-		rememberBuild(e.Tx, image, build, m.Status.Pending.Source)
-		markCurrent(e.View, &row.Status, build.Version, m.Status.Pending.Signed)
+		row, pending := *m, *m.Status.Pending
+		rememberBuild(e.Tx, image, build, state.VerifiedSource(e.View, pending))
+		markCurrent(e.View, &row.Status, build.Version, pending.Signed, pending.Modified)
 		putMirror(e.Tx, row)
 	}
 	removeVersion(e, importing, false)

@@ -107,6 +107,7 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 		row.Status.Checked = e.Now()
 		row.Status.Due = e.Now().Add(row.Interval)
 		row.Status.Requested = false
+		row.Status.PassedOver = c.PassedOver
 	}
 
 	version, known := state.MirroredVersion(e.View, old, c.Checksum, c.File)
@@ -119,7 +120,7 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 		if c.File.Signature != "" {
 			verified = time.Time{} // only an import verifies the signature of a file
 		}
-		markCurrent(e.View, &row.Status, version, verified)
+		markCurrent(e.View, &row.Status, version, verified, c.Modified.UTC())
 	case rejected != nil && rejected.Checksum == c.Checksum && rejected.File == c.File &&
 		!s.Requested && e.Now().Before(rejected.Until):
 		failMirror(e.Tx, row, rejected.Error)
@@ -131,6 +132,7 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 			Checksum: c.Checksum,
 			File:     c.File,
 			Signed:   c.Signed.UTC(),
+			Modified: c.Modified.UTC(),
 		}
 		if e.Knows(feature.MirrorBuilds) {
 			pending.Source = old.SourceKey(c.Checksum, c.File)
@@ -142,8 +144,11 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 	return nil, nil
 }
 
-// markCurrent records that the source has the content of a version, and when it was signed.
-func markCurrent(view *state.View, s *gallery.MirrorStatus, version gallery.Version, signed time.Time) {
+// markCurrent records that the source has the content of a version, and when it was signed and modified.
+func markCurrent(view *state.View, s *gallery.MirrorStatus, version gallery.Version, signed, modified time.Time) {
+	if modified.After(s.Modified) {
+		s.Modified = modified
+	}
 	if signed.After(s.Signed) {
 		s.Signed = signed
 	}
@@ -238,8 +243,9 @@ func trackMirror(tx *state.Tx, ref gallery.VersionRef, row *gallery.ImageVersion
 	case len(row.Imports) == 0:
 		pending.File = gallery.MirrorFile{URL: pending.File.URL}
 		s.Last = &pending
-		markCurrent(tx.View, s, pending.Version, pending.Signed)
-		rememberBuild(tx, ref.ImageRef, gallery.Build{Version: ref.Version, Content: contentOf(tx.View, row)}, pending.Source)
+		markCurrent(tx.View, s, pending.Version, pending.Signed, pending.Modified)
+		build := gallery.Build{Version: ref.Version, Content: contentOf(tx.View, row)}
+		rememberBuild(tx, ref.ImageRef, build, state.VerifiedSource(tx.View, pending))
 		putMirror(tx, mirror)
 	}
 }
