@@ -106,7 +106,7 @@ function reset(gallery, feeds) {
     fields: feeds.length > 0 && notice('warn', 'Feeds keep serving the gallery', `Delete ${nameList(feeds.map(({ name }) => name))} to end that access.`),
     verb: 'Stop sharing',
     danger: true,
-    command: () => cli('share', 'reset', gallery.name),
+    command: () => cli('share', 'reset', gallery.name, feeds.some(({ anonymous }) => anonymous) && '--keep-feeds'),
     run: () => share(gallery, 'Reset'),
   });
 }

@@ -67,17 +67,7 @@ func Share(env *cli.Env) *cobra.Command {
 		return showSharing(cmd.Context(), env.UI, cl, g.ID)
 	})
 
-	reset := &cobra.Command{
-		Use:     "reset GALLERY",
-		Short:   "Stop sharing a gallery; role assignments and feeds are kept",
-		Args:    cobra.ExactArgs(1),
-		Example: "  loggia share reset prod",
-	}
-	reset.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		return updateSharing(cmd.Context(), env, cl, args[0], sharingUpdate{Operation: gallery.ShareReset})
-	})
-
-	cmd.AddCommand(show, reset, shareCommunity(env),
+	cmd.AddCommand(show, shareReset(env), shareCommunity(env),
 		shareRecipients(env, gallery.ShareAdd, "Share a gallery with subscriptions or tenants"),
 		shareRecipients(env, gallery.ShareRemove, "Stop sharing a gallery with some subscriptions or tenants"),
 		catalogCommand(env, gallery.SharedDirect, "share", "List the images that are shared with you"))
@@ -156,9 +146,15 @@ func shareCommunity(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func updateSharing(ctx context.Context, env *cli.Env, cl *client.Client, name string, update sharingUpdate) error {
+// sharedGallery is a gallery whose sharing the caller wants to change.
+type sharedGallery struct {
+	id       string
+	readable bool
+}
+
+func findGallery(ctx context.Context, env *cli.Env, cl *client.Client, name string) (sharedGallery, error) {
 	if _, err := gallery.ParseGalleryName(name); err != nil {
-		return fmt.Errorf("gallery %.100q: %w", name, err)
+		return sharedGallery{}, fmt.Errorf("gallery %.100q: %w", name, err)
 	}
 	g, err := cl.Gallery(ctx, name)
 	readable := err == nil
@@ -166,23 +162,26 @@ func updateSharing(ctx context.Context, env *cli.Env, cl *client.Client, name st
 		g.ID, err = env.Conn.Scope.GroupID(ctx, cl)
 		g.ID += "/providers/Microsoft.Compute/galleries/" + name
 	}
+	return sharedGallery{id: g.ID, readable: readable}, err
+}
+
+func updateSharing(ctx context.Context, env *cli.Env, cl *client.Client, name string, update sharingUpdate) error {
+	g, err := findGallery(ctx, env, cl, name)
 	if err != nil {
 		return err
 	}
-	request := client.ARMRequest{Method: http.MethodPost, Path: g.ID + "/share", APIVersion: arm.SharingAPIVersion, Body: update}
+	return g.update(ctx, env.UI, cl, update)
+}
+
+func (g sharedGallery) update(ctx context.Context, ui *output.Printer, cl *client.Client, update sharingUpdate) error {
+	request := client.ARMRequest{Method: http.MethodPost, Path: g.id + "/share", APIVersion: arm.SharingAPIVersion, Body: update}
 	if _, err := cl.ARM(ctx, request, nil); err != nil {
 		return err
 	}
-	if update.Operation == gallery.ShareReset {
-		feeds, _ := describe.GalleryFeeds(ctx, cl, g.ID) // the reset has succeeded
-		for _, line := range describe.FeedLines(feeds) {
-			env.UI.Warnf("the gallery is still served by the feed %s; see loggia feed delete", line)
-		}
-	}
-	if !readable {
+	if !g.readable {
 		return nil
 	}
-	return showSharing(ctx, env.UI, cl, g.ID)
+	return showSharing(ctx, ui, cl, g.id)
 }
 
 func showSharing(ctx context.Context, ui *output.Printer, cl *client.Client, id string) error {
