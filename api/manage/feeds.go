@@ -73,7 +73,7 @@ func (h *Handler) showFeed(r *http.Request, f resource.Feed) v1.Feed {
 		Rotated:         f.Rotated,
 	}
 	if f.Anonymous() || f.Secret != "" {
-		out.SimplestreamsURL = strings.TrimSuffix(base+feed.SimplestreamsPath+f.Address+"/"+f.Secret, "/")
+		out.SimplestreamsURL = strings.TrimSuffix(base+feed.SimplestreamsPath+f.Address+"/"+f.SimplestreamsSecret, "/")
 	}
 	return out
 }

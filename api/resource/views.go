@@ -97,9 +97,10 @@ type DataKey struct {
 // Feed is a feed with the progress of its digests.
 type Feed struct {
 	gallery.Feed
-	Secret            string // empty unless the caller requested this feed and may share its gallery
-	Versions, Pending int
-	Failure           string
+	Secret              string // empty unless the caller requested this feed and may share its gallery
+	SimplestreamsSecret string // set together with Secret
+	Versions, Pending   int
+	Failure             string
 }
 
 // Principal is a principal with the name of its external issuer, if it has one.

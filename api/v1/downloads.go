@@ -17,8 +17,8 @@ type Feed struct {
 	Subscription string `json:"subscription"`
 	FilesURL     string `json:"filesUrl"`
 	Registry     string `json:"registry"` // HOST/FEED, to which clients append /IMAGE:TAG
-	// SimplestreamsURL of a private feed contains the secret. Both are absent from lists, and for callers who may not
-	// share the gallery.
+	// SimplestreamsURL of a private feed contains a secret of its own, which reads only simplestreams and no encrypted
+	// version. It and Secret are absent from lists, and for callers who may not share the gallery.
 	SimplestreamsURL string `json:"simplestreamsUrl,omitempty"`
 	Secret           string `json:"secret,omitempty"`
 	// Versions counts the versions that have their digests. PendingVersions counts those that are not listed until they do.

@@ -14,6 +14,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 const (
@@ -185,6 +186,10 @@ func (s *Feeds) describe(v *state.View, row *gallery.Feed, withSecret bool) reso
 	out := resource.Feed{Feed: *row}
 	if withSecret && !row.Anonymous() {
 		out.Secret = feed.Secret(s.o.ClusterSecret, row.SecretID)
+		out.SimplestreamsSecret = feed.SimplestreamsSecret(s.o.ClusterSecret, row.SecretID)
+		if v.Cluster().Version < feature.SimplestreamsSecrets { // some nodes would refuse it
+			out.SimplestreamsSecret = out.Secret
+		}
 	}
 	for version := range v.FeedVersions(row) {
 		digests := v.FeedDigests(version.Ref)

@@ -159,7 +159,7 @@ func TestFeedProtocols(t *testing.T) {
 	}
 	interrupted.Body.Close()
 	f.proc.stop(t)
-	if log := loadText(t, f.proc.log); strings.Contains(log, f.private.Secret) {
+	if log := loadText(t, f.proc.log); strings.Contains(log, "loggia-feed.") {
 		t.Errorf("the server log has the feed's secret:\n%s", log)
 	}
 	data := filepath.Join(f.dir, "data")
@@ -350,7 +350,7 @@ func checkSimplestreams(t *testing.T, f *feedFixture, qcow2 []byte) {
 	for _, path := range []string{"", "streams/v1/index.sjson", "images/ubuntu/1.0.0/disk.qcow2", "images/debian/3.0.0/metadata.tar.xz"} {
 		f.wantDownload(t, base+path, 404, "")
 	}
-	f.wantDownload(t, strings.Replace(base, f.private.Secret, f.value("LOGGIA_TOKEN"), 1)+index.Path, 401, "")
+	f.wantDownload(t, base[:strings.Index(base, "loggia-feed.")]+f.value("LOGGIA_TOKEN")+"/"+index.Path, 401, "")
 	if a := f.sendRequest(t, "PUT", base+index.Path, "", nil); a.status != http.StatusMethodNotAllowed {
 		t.Errorf("PUT: %d %s", a.status, a.body)
 	}

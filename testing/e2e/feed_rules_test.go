@@ -128,7 +128,11 @@ func TestFeedsObeyTheRulesOfReads(t *testing.T) {
 	t.Run("encryption", func(t *testing.T) {
 		s.ok(t, "encryption-set", "create", "prod")
 		encrypted := publishForFeed(t, s.user, "2.0.0", 3, "--encryption-set", "prod")
+		exposed := private.SimplestreamsURL
+		private := private
+		private.SimplestreamsURL = exposed[:strings.LastIndexByte(exposed, '/')] // the feed's secret is sent as the password
 		private.want(t, "2.0.0", encrypted, 200)
+		s.wantDownload(t, exposed+"/images/debian/2.0.0/disk.qcow2", 404, "")
 		public.want(t, "2.0.0", encrypted, 404)
 		if public.index(t, "latest") != index || private.index(t, "latest") == index {
 			t.Error("latest must be the encrypted version in the private feed only")
@@ -192,7 +196,7 @@ func TestFeedsObeyTheRulesOfReads(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.ok(t, "operator", "backup", backup)
 	s.lose(t, "a")
-	s.ok(t, "operator", "restore", backup, "--config", s.conf["a"])
+	s.ok(t, "operator", "restore", backup, "--config", s.conf["a"], "--hold-downloads=false")
 	s.begin("a")
 	s.ready(t, "a")
 	private.want(t, "1.0.0", one, 200)

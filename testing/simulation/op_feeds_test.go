@@ -55,6 +55,9 @@ func (f feed) reader(s *sim, v version) reader {
 	if len(all(s, func(o version) bool { return bytes.Equal(o.data, v.data) })) > 1 && protocol == "oci" {
 		protocol = "files" // a blob that several versions share may be logged for another of them
 	}
+	if v.encrypted && protocol == "simplestreams" {
+		protocol = "files" // the secret of a simplestreams URL reads no encrypted version
+	}
 	repository := "https://" + strings.Replace(f.Registry, "/", "/v2/", 1) + "/os"
 	read := func(ctx context.Context, c *session) (_ []byte, err error) {
 		get := func(url string) (body []byte) { // does nothing after an error

@@ -45,7 +45,7 @@ func Handler(catalog feed.Catalog, server *fileserver.Server, log *slog.Logger) 
 		r = r.Clone(r.Context())
 		r.URL.Path, r.URL.RawPath = feed.SimplestreamsPath+address+"/"+path, "" // keeps the secret out of the log
 
-		f, err := catalog.Open(r.Context(), address, password)
+		f, err := catalog.OpenSimplestreams(r.Context(), address, password)
 		if err == nil {
 			err = serve(w, r, server, f, path)
 		}

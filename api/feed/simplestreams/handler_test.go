@@ -18,7 +18,7 @@ type brokenCatalog struct {
 	password string
 }
 
-func (c *brokenCatalog) Open(_ context.Context, _, password string) (feed.Feed, error) {
+func (c *brokenCatalog) OpenSimplestreams(_ context.Context, _, password string) (feed.Feed, error) {
 	c.password = password
 	return nil, errors.New("disk failure")
 }

@@ -47,6 +47,17 @@ func New(o Options) *Catalog { return &Catalog{o} }
 type credentials struct {
 	secretID  gallery.AccessID
 	principal *authn.Principal
+	exposed   bool // the secret of a simplestreams URL, which crosses the network unencrypted
+}
+
+// selection returns the feed whose versions the credentials read. An exposed secret reads what an anonymous feed would have.
+func (c credentials) selection(row *gallery.Feed) *gallery.Feed {
+	if !c.exposed {
+		return row
+	}
+	anonymous := *row
+	anonymous.SecretID = ""
+	return &anonymous
 }
 
 // currentState returns the current state, or the last known one and its age if there is no quorum.
@@ -95,6 +106,20 @@ func (c *Catalog) Authenticate(ctx context.Context, password string) error {
 
 // Open implements feed.Catalog.
 func (c *Catalog) Open(ctx context.Context, address, password string) (feed.Feed, error) {
+	return c.open(ctx, address, func(v *state.View) (credentials, error) { return c.verify(ctx, v, password) })
+}
+
+// OpenSimplestreams implements feed.Catalog.
+func (c *Catalog) OpenSimplestreams(ctx context.Context, address, password string) (feed.Feed, error) {
+	id, ok := feed.VerifySimplestreamsSecret(c.o.ClusterSecret, password)
+	if !ok {
+		return c.Open(ctx, address, password)
+	}
+	return c.open(ctx, address, func(*state.View) (credentials, error) { return credentials{secretID: id, exposed: true}, nil })
+}
+
+// open calls verify unless the feed is anonymous.
+func (c *Catalog) open(ctx context.Context, address string, verify func(*state.View) (credentials, error)) (feed.Feed, error) {
 	v, age, err := c.currentState(ctx)
 	if err != nil {
 		return nil, err
@@ -104,7 +129,7 @@ func (c *Catalog) Open(ctx context.Context, address, password string) (feed.Feed
 	}
 	f := &view{catalog: c, ctx: ctx, state: v, row: v.Feed(address)}
 	if f.row == nil || !f.row.Anonymous() {
-		if f.credentials, err = c.verify(ctx, v, password); err != nil {
+		if f.credentials, err = verify(v); err != nil {
 			return nil, err
 		}
 		if err := f.authorize(); err != nil {
@@ -180,7 +205,7 @@ func (f *view) stillAllowed(listed feed.Version) error {
 		return errNoFeed()
 	case f.principal == nil && row.SecretID != f.secretID:
 		return errUnauthenticated()
-	case !listed.Digests.Describes(version) || !v.InFeed(row, version):
+	case !listed.Digests.Describes(version) || !v.InFeed(f.selection(row), version):
 		return &gallery.Error{Kind: gallery.ErrNotFound, Message: "the version was deleted, replaced or withdrawn"}
 	}
 	return f.checkRead(version.Scope())

@@ -63,9 +63,10 @@ func (f *view) Images() (images []feed.Image) {
 // Image implements feed.Feed.
 func (f *view) Image(name string) (feed.Image, error) {
 	definition := f.find(name)
+	selection := f.selection(f.row)
 	// An anonymous feed does not reveal an image that has only encrypted versions.
 	if definition == nil || !f.readable(definition) ||
-		f.row.Anonymous() && !slices.ContainsFunc(f.state.Versions(definition.Ref), f.row.Offers) {
+		selection.Anonymous() && !slices.ContainsFunc(f.state.Versions(definition.Ref), selection.Offers) {
 		return feed.Image{}, errorf(gallery.ErrNotFound, "the feed has no image %.100q", name)
 	}
 	return f.list(definition), nil
@@ -100,7 +101,7 @@ func (f *view) Resolve(image feed.Image, text string) (feed.Version, error) {
 }
 
 func (f *view) resolve(image gallery.ImageRef, selector gallery.Selector) (feed.Version, error) {
-	row, err := state.ResolveInFeed(f.state, f.row, image, selector, f.catalog.o.Region)
+	row, err := state.ResolveInFeed(f.state, f.selection(f.row), image, selector, f.catalog.o.Region)
 	if err != nil {
 		return feed.Version{}, err
 	}

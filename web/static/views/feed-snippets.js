@@ -60,7 +60,7 @@ export const PLATFORMS = [
   },
   {
     name: 'Incus',
-    note: 'For LXD, replace incus with lxc. Both try plain HTTP first, so the secret of a private feed crosses the network unencrypted.',
+    note: 'For LXD, replace incus with lxc. Both try plain HTTP first, so others on the network can see this URL. It serves no encrypted version.',
     snippet: ({ feed, listedName, release }) => lines(
       `incus remote add ${feed.name} ${shellWord(feed.simplestreamsUrl ?? 'SIMPLESTREAMS_URL')} --protocol simplestreams`,
       `incus init ${feed.name}:${listedName}/${release} vm1 --vm &&`, 'incus config device add vm1 cidata disk source=cloud-init:config &&',

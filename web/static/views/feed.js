@@ -39,8 +39,11 @@ export default async function feedView(_, name) {
   };
 }
 
-/** The secret is copied, but never shown. @param {string} text @param {Feed} feed */
-const masked = (text, { secret }) => copyable(text, secret ? text.replaceAll(secret, '••••••••') : text);
+/** The secrets are copied, but never shown. @param {string} text @param {Feed} feed */
+function masked(text, { secret, simplestreamsUrl }) {
+  const secrets = secret ? [secret, simplestreamsUrl?.split('/').pop() || secret] : [];
+  return copyable(text, secrets.reduce((shown, hidden) => shown.replaceAll(hidden, '••••••••'), text));
+}
 
 /** @param {Feed} feed @param {string[]} images */
 async function usageCard(feed, images) {

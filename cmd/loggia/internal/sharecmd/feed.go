@@ -98,7 +98,7 @@ func feedShow(env *cli.Env) *cobra.Command {
 func feedRotate(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:               "rotate NAME",
-		Short:             "Replace a feed's secret, and stop the downloads that use the old one",
+		Short:             "Replace a feed's secret and simplestreams URL, and stop the downloads that use them",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: complete.With(env.Conn, feedNames),
 		Example:           "  loggia feed rotate golden",
