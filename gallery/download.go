@@ -27,6 +27,8 @@ type DownloadURL struct {
 	Token        TokenID        `cbor:"9,keyasint,omitempty"` // the creator's static token, if it used one
 	Created      time.Time      `cbor:"10,keyasint,omitzero"`
 	Expires      time.Time      `cbor:"11,keyasint,omitzero"`
+
+	Login LoginCredential `cbor:"12,keyasint,omitempty" since:"20"` // of the creator, if it had logged in
 }
 
 // Validate checks a new URL and its lifetime.

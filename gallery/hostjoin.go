@@ -29,11 +29,12 @@ type HostJoinToken struct {
 	// Generation is the cluster's. A restore ends the token, since it may have undone uses or a revocation.
 	Generation uint64 `cbor:"11,keyasint,omitempty"`
 
-	// The creator, whose rights each join uses. The last three are as in Mirror.
-	CreatedBy string        `cbor:"12,keyasint,omitempty"`
-	Principal PrincipalID   `cbor:"13,keyasint,omitempty"`
-	Groups    []PrincipalID `cbor:"14,keyasint,omitempty"`
-	Token     TokenID       `cbor:"15,keyasint,omitempty"`
+	// The creator, whose rights each join uses. The fields are as in Creator.
+	CreatedBy string          `cbor:"12,keyasint,omitempty"`
+	Principal PrincipalID     `cbor:"13,keyasint,omitempty"`
+	Groups    []PrincipalID   `cbor:"14,keyasint,omitempty"`
+	Token     TokenID         `cbor:"15,keyasint,omitempty"`
+	Login     LoginCredential `cbor:"17,keyasint,omitempty" since:"20"`
 }
 
 // Host returns the row of a host that joins with the token.

@@ -23,14 +23,6 @@ type JoinToken struct {
 	CA         digest.Digest `cbor:"11,keyasint,omitzero" since:"18"`  // SHA-256 of the PEM of the CA that the token pins
 }
 
-// Creator identifies who has created something that keeps using their rights.
-type Creator struct {
-	Name      string        `cbor:"1,keyasint,omitempty"`
-	Principal PrincipalID   `cbor:"2,keyasint,omitempty"` // empty for the operator
-	Groups    []PrincipalID `cbor:"3,keyasint,omitempty"` // those that the login vouched for
-	Token     TokenID       `cbor:"4,keyasint,omitempty"` // the access token, unless the creator had logged in
-}
-
 // JoinTerms has what ends a join token, whether it is for nodes or for hosts.
 type JoinTerms struct {
 	Created time.Time
@@ -49,6 +41,6 @@ func (t *JoinToken) Terms() JoinTerms {
 
 // Terms returns what ends the token.
 func (t *HostJoinToken) Terms() JoinTerms {
-	creator := &Creator{Name: t.CreatedBy, Principal: t.Principal, Groups: t.Groups, Token: t.Token}
+	creator := &Creator{Name: t.CreatedBy, Principal: t.Principal, Groups: t.Groups, Token: t.Token, Login: t.Login}
 	return JoinTerms{Created: t.Created, Expires: t.Expires, UsedUp: t.Used >= t.Uses, Generation: t.Generation, Creator: creator}
 }

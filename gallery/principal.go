@@ -87,6 +87,8 @@ type Principal struct {
 
 	// LoginName is the user name that the provider sent at the last login, if it differs from UserName. It is not unique.
 	LoginName string `cbor:"15,keyasint,omitempty" since:"13"`
+	// LoginGroups are those of a user's latest login. They limit what the user has created at earlier logins.
+	LoginGroups *LoginGroups `cbor:"16,keyasint,omitempty" since:"20"`
 }
 
 // Secret returns the secret with an id, or nil.

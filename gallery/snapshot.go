@@ -87,6 +87,7 @@ const (
 type Access struct {
 	ID      AccessID  `cbor:"1,keyasint"`
 	Expires time.Time `cbor:"2,keyasint,omitzero"`
+	Creator *Creator  `cbor:"3,keyasint,omitempty" since:"20"` // whose rights the URL uses; nil if it was not recorded
 }
 
 // Limits of a snapshot.

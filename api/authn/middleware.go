@@ -19,6 +19,8 @@ type Principal struct {
 	Groups []gallery.PrincipalID // direct and nested memberships
 	Token  gallery.TokenID       // the access token that the caller presented, if any
 	Until  time.Time             // expiry of the presented credential; zero means never
+	// Login is the credential with which the caller has logged in. It is empty for an access token.
+	Login gallery.LoginCredential
 	// Host is set if the caller is a host's agent. ID is then the same id, and Token is the id of its credential.
 	Host gallery.HostID
 	// UnmatchedGroup is a value of the login's group claim that differs from a group's subject only by its path.

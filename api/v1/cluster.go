@@ -82,6 +82,10 @@ type NodeToken struct {
 	Node string `json:"node,omitempty"` // absent if it is not known which removed node had the token
 	// Presumed means that the token is from before cluster version 18, and that its node or region is not certain.
 	Presumed bool `json:"presumed,omitempty"`
+	// Ends means that the removal of the node ends the token.
+	Ends bool `json:"ends,omitempty"`
+	// Obstacle says why the caller cannot remove the node while it has this token.
+	Obstacle string `json:"obstacle,omitempty"`
 }
 
 // TokenDependents is what stops working when an access token is deleted, because it was created with that token.
@@ -89,6 +93,7 @@ type TokenDependents struct {
 	Mirrors       []DependentMirror `json:"mirrors"`
 	HiddenMirrors int               `json:"hiddenMirrors"` // further ones, which the caller may not read
 	DownloadURLs  int               `json:"downloadUrls"`
+	SASURLs       int               `json:"sasUrls,omitempty"`
 	JoinTokens    int               `json:"joinTokens"` // of nodes and hosts
 }
 

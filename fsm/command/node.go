@@ -40,6 +40,8 @@ type NodeUpdate struct {
 // NodeRemove removes a node and ends its leases on replicas. Other nodes may reopen its uploads.
 type NodeRemove struct {
 	ID gallery.NodeID `cbor:"1,keyasint"`
+	// EndTokens also deletes the operator tokens that record the node. It fails with ErrConflict if no other would remain.
+	EndTokens bool `cbor:"2,keyasint,omitempty" since:"20"`
 }
 
 func (*NodeJoin) Kind() Kind   { return KindNodeJoin }

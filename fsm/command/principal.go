@@ -72,6 +72,8 @@ type PrincipalSetDisabled struct {
 type PrincipalLoginName struct {
 	ID   gallery.PrincipalID `cbor:"1,keyasint"`
 	Name string              `cbor:"2,keyasint,omitempty"`
+	// Groups replaces the user's LoginGroups, unless those were asserted later.
+	Groups *gallery.LoginGroups `cbor:"3,keyasint,omitempty" since:"20"`
 }
 
 // PrincipalSetMember adds a principal to a group of its tenant, or removes it. Its result is the *gallery.Principal.

@@ -44,6 +44,8 @@ type RegionPut struct {
 type RegionRemove struct {
 	Region gallery.RegionName `cbor:"1,keyasint"`
 	Lost   bool               `cbor:"2,keyasint,omitempty"`
+	// EndTokens is as in NodeRemove, for each node that the region still has.
+	EndTokens bool `cbor:"3,keyasint,omitempty" since:"20"`
 }
 
 // RegionRemoved describes the effects of removing a region or store. Each list has at most MaxListed items.

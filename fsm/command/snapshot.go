@@ -71,7 +71,8 @@ type SnapshotGrant struct {
 	Life   time.Duration       `cbor:"3,keyasint"` // at most gallery.MaxLongAccessLife
 
 	// WriteTo requests write access. It names the node that keeps the pages, unless an earlier grant chose one.
-	WriteTo gallery.NodeID `cbor:"4,keyasint,omitempty" since:"10"`
+	WriteTo gallery.NodeID   `cbor:"4,keyasint,omitempty" since:"10"`
+	Creator *gallery.Creator `cbor:"5,keyasint,omitempty" since:"20"`
 }
 
 // SnapshotRevoke revokes one SAS URL of a snapshot, or all of them if Access is empty. Its result is the

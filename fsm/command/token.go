@@ -33,7 +33,7 @@ type AccessTokenPut struct {
 	Token gallery.AccessToken `cbor:"1,keyasint"` // apply sets Created
 }
 
-// AccessTokenDelete removes an access token.
+// AccessTokenDelete removes an access token. It fails with ErrConflict for the last valid operator token.
 type AccessTokenDelete struct {
 	ID gallery.TokenID `cbor:"1,keyasint"`
 }

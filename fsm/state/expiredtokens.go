@@ -18,7 +18,7 @@ func (t TokenRows) Len() int { return len(t.Access) + len(t.NodeJoins) + len(t.H
 
 // ExpiredTokens returns up to limit tokens that expired at least gallery.ExpiredTokenHistory before now.
 //
-// It omits an access token that has created a mirror, or a download URL or join token that is still valid. These outlive
+// It omits an access token that has created a mirror, or a URL or join token that is still valid. These outlive
 // the token's expiry, but would take its deletion for a revocation.
 func ExpiredTokens(v *View, now time.Time, limit int) (out TokenRows) {
 	due := func(expires time.Time) bool {
@@ -43,7 +43,7 @@ func ExpiredTokens(v *View, now time.Time, limit int) (out TokenRows) {
 	return out
 }
 
-// creatorTokens returns the access tokens that have created a mirror, or a download URL or join token that has not
+// creatorTokens returns the access tokens that have created a mirror, or a URL or join token that has not
 // expired. Those still act with the rights of the token.
 func creatorTokens(v *View, now time.Time) map[gallery.TokenID]bool {
 	ids := map[gallery.TokenID]bool{}
@@ -55,8 +55,20 @@ func creatorTokens(v *View, now time.Time) map[gallery.TokenID]bool {
 			ids[u.Token] = true
 		}
 	}
-	for _, creator := range JoinTokenCreators(v, now) {
+	for _, creator := range append(JoinTokenCreators(v, now), SASCreators(v, now)...) {
 		ids[creator.Token] = true
 	}
 	return ids
+}
+
+// SASCreators returns the creator of each SAS URL that has not expired, if it is recorded.
+func SASCreators(v *View, now time.Time) (creators []*gallery.Creator) {
+	for _, s := range v.SnapshotsOfSubscription("") {
+		for _, a := range s.Access {
+			if a.Creator != nil && now.Before(a.Expires) {
+				creators = append(creators, a.Creator)
+			}
+		}
+	}
+	return creators
 }

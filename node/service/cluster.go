@@ -140,7 +140,13 @@ func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
 			Message:  "this is the only voter; first promote another node (loggia operator raft promote) or join more nodes",
 		}
 	}
-	_, err = s.propose(ctx, &command.NodeRemove{ID: id})
+	removal := &command.NodeRemove{ID: id}
+	if node := v.Node(id); node != nil {
+		if removal.EndTokens, err = s.admitTokenRemoval(ctx, v, node); err != nil {
+			return err
+		}
+	}
+	_, err = s.propose(ctx, removal)
 	return err
 }
 

@@ -11,12 +11,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/api/authn"
 	"loggia/api/fileserver"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -39,31 +37,25 @@ func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 			"region %s has no complete replica of %s/%s/%s; wait for replication or use a node of another region", region, g, i, number)
 	}
 
-	caller, _ := authn.From(ctx)
+	creator, err := s.creatorOf(ctx, v)
+	if err != nil {
+		return gallery.DownloadURL{}, err
+	}
 	u := gallery.DownloadURL{
 		ID:           gallery.AccessID(uuid.NewString()),
 		Version:      row.Ref,
 		Disk:         disk,
 		Path:         fmt.Sprintf("/v1/galleries/%s/images/%s/versions/%s/%s", g, i, row.Ref.Version, file),
 		Subscription: resource.ScopeOf(ctx).Subscription,
-		Principal:    caller.ID,
-		Groups:       vouchedGroups(v, caller),
-		Token:        caller.Token,
+		Principal:    creator.Principal,
+		Groups:       creator.Groups,
+		Token:        creator.Token,
+		Login:        creator.Login,
 	}
 
 	ttl := time.Duration(max(-1, min(r.TTLSeconds, math.MaxInt32))) * time.Second // clamped against overflow
 	ttl = cmp.Or(ttl, gallery.DefaultDownloadTTL)
 	return put[gallery.DownloadURL](ctx, s.core, &command.DownloadURLCreate{URL: u, TTL: ttl})
-}
-
-// vouchedGroups returns the caller's groups that only its login knows. The others are looked up again on each use.
-func vouchedGroups(v *state.View, caller authn.Principal) []gallery.PrincipalID {
-	p := v.Principal(caller.ID)
-	if p == nil {
-		return nil
-	}
-	stored := v.GroupsOf(p)
-	return slices.DeleteFunc(slices.Clone(caller.Groups), func(id gallery.PrincipalID) bool { return slices.Contains(stored, id) })
 }
 
 // downloadFile returns the requested disk and the path of its file below the version.

@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/publicci"
 	"loggia/node/auth/tokens"
 )
 
@@ -45,10 +46,23 @@ func (s *Identity) CreateIssuer(ctx context.Context, row gallery.Issuer) (galler
 	} else if err := s.checkAdoption(ctx, &row); err != nil && !s.repeated(ctx, command.KindIssuerPut) {
 		return gallery.Issuer{}, err
 	}
-	if err := tokens.CheckIssuer(&row); err != nil {
+	if err := cmp.Or(tokens.CheckIssuer(&row), checkAutoCreate(&row)); err != nil {
 		return gallery.Issuer{}, err
 	}
 	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{Absent: true}})
+}
+
+// checkAutoCreate refuses an issuer that would create a user for any stranger's CI job.
+func checkAutoCreate(row *gallery.Issuer) error {
+	if !row.AutoCreate || !publicci.IsIssuer(row.URL) {
+		return nil
+	}
+	return &gallery.Error{
+		Kind:  gallery.ErrInvalid,
+		Field: "autoCreate",
+		Message: "anybody can get a token from " + row.URL + ", so --auto-create would make a user of any stranger's CI job; " +
+			"give a job access with loggia acl principal federation add, or turn --auto-create off and create each user",
+	}
 }
 
 // checkAdoption checks that a new issuer may take the id of a removed one, which its principals still refer to.
@@ -99,6 +113,11 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 func checkIssuerChange(v *state.View, row, old *gallery.Issuer, sameSubjects bool) error {
 	if err := cmp.Or(tokens.CheckIssuer(row), row.Validate()); err != nil {
 		return err
+	}
+	if row.AutoCreate != old.AutoCreate || row.URL != old.URL {
+		if err := checkAutoCreate(row); err != nil {
+			return err
+		}
 	}
 
 	switch users, groups := countPrincipals(v, old); {

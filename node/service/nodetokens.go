@@ -2,14 +2,17 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"loggia/api/authn"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // directoryTokenNames are the names that a bootstrap, a recovery and by default loggia operator issue-token give a token.
@@ -26,8 +29,18 @@ func (s *Identity) NodeTokens(ctx context.Context, node, region string) (out []v
 	if err != nil {
 		return nil, err
 	}
+	ending := tokensThatEnd(v, nodes...)
+	for _, t := range ending {
+		described := v1.NodeToken{ID: string(t.ID), Name: t.Name, Node: string(t.Node), Ends: true}
+		if err := s.checkUnused(ctx, v, t); err != nil {
+			described.Obstacle = err.Error()
+		}
+		if !t.Expired(time.Now()) || described.Obstacle != "" {
+			out = append(out, described)
+		}
+	}
 	for _, t := range v.AccessTokens() {
-		if t.Owner != "" || t.Expired(time.Now()) {
+		if t.Owner != "" || t.Expired(time.Now()) || slices.Contains(ending, t) {
 			continue
 		}
 		holders, presumed, err := s.holdersOf(ctx, v, t)
@@ -46,6 +59,46 @@ func (s *Identity) NodeTokens(ctx context.Context, node, region string) (out []v
 		}
 	}
 	return out, nil
+}
+
+// tokensThatEnd returns the operator tokens that end with the removal of nodes.
+func tokensThatEnd(v *state.View, nodes ...*gallery.Node) []*gallery.AccessToken {
+	if v.Cluster().Version < feature.NodeTokenRemoval {
+		return nil
+	}
+	return state.TokensOfNodes(v, nodes...)
+}
+
+// admitTokenRemoval reports whether the removal of nodes must end operator tokens. It fails if one of them is in use.
+func (s *core) admitTokenRemoval(ctx context.Context, v *state.View, nodes ...*gallery.Node) (bool, error) {
+	for _, t := range tokensThatEnd(v, nodes...) {
+		if err := s.checkUnused(ctx, v, t); err != nil {
+			return false, err
+		}
+	}
+	return v.Cluster().Version >= feature.NodeTokenRemoval, nil
+}
+
+// checkUnused fails with gallery.ErrConflict if the caller or a mirror depends on the operator token of a node.
+func (s *core) checkUnused(ctx context.Context, v *state.View, t *gallery.AccessToken) error {
+	if caller, _ := authn.From(ctx); caller.Token == t.ID {
+		return errorf(gallery.ErrConflict, "the removal would end operator token %q, which you are using; "+
+			"create another with loggia token create NAME, and repeat the command with that one", t.Name)
+	}
+	dependents := s.dependentsOf(ctx, v, t.ID)
+	var mirrors []string
+	for _, m := range dependents.Mirrors {
+		mirrors = append(mirrors, fmt.Sprintf("%s/%s in subscription %s", m.Gallery, m.Image, m.Subscription))
+	}
+	if dependents.HiddenMirrors > 0 {
+		mirrors = append(mirrors, fmt.Sprintf("%d that you may not read", dependents.HiddenMirrors))
+	}
+	if len(mirrors) == 0 {
+		return nil
+	}
+	return errorf(gallery.ErrConflict, "the removal would end operator token %q, and stop its mirrors: %s; "+
+		"repeat their loggia mirror create with another token, or stop them with loggia token delete %s",
+		t.Name, strings.Join(mirrors, ", "), t.ID)
 }
 
 // selectNodes returns one node, or those of a region.

@@ -63,6 +63,7 @@ type Authorizer interface {
 	Sees(ctx context.Context, sub gallery.SubscriptionID) bool
 	Disk(ctx context.Context, id gallery.DiskID) error
 	Reach(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach
+	Creator(c *gallery.Creator, noun string) (authn.Principal, error)
 	MirrorCreator(*gallery.Mirror) (authn.Principal, error)
 }
 

@@ -12,6 +12,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func snapshot(v *state.View, row *gallery.Snapshot) resource.Snapshot {
@@ -58,7 +59,9 @@ func (s *Snapshots) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef,
 				}
 			}
 			err := setLocation(ctx, &row.Location, snapshot(v, row).Content.Origin)
-			return &command.SnapshotPut{Snapshot: *row, If: unchanged}, err
+			put := &command.SnapshotPut{Snapshot: *row, If: unchanged}
+			put.Snapshot.Access = nil // the state machine keeps the grants, which can be large
+			return put, err
 		},
 	}, w, change)
 	if err != nil {
@@ -86,6 +89,13 @@ func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w
 		if err := s.o.State.View().ExportWithheld(row); err != nil {
 			return "", err
 		}
+	}
+	if v := s.o.State.View(); v.Cluster().Version >= feature.CreatorLogins {
+		creator, err := s.creatorOf(ctx, v)
+		if err != nil {
+			return "", err
+		}
+		c.Creator = creator
 	}
 	c.Access = gallery.AccessID(uuid.NewString())
 	row, err := commit[gallery.Snapshot](ctx, s.core, w, c)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 const actionReadMirror = "Microsoft.Compute/galleries/images/read"
@@ -28,11 +30,11 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 	if err != nil {
 		return gallery.AccessToken{}, "", err
 	}
-	owner, err := s.tokenOwner(ctx, principal)
+	ctx, secrets := s.secretSource(ctx)
+	owner, err := s.tokenOwner(ctx, name, principal)
 	if err != nil {
 		return gallery.AccessToken{}, "", err
 	}
-	ctx, secrets := s.secretSource(ctx)
 	id := gallery.TokenID(uuid.NewString())
 	t := gallery.AccessToken{ID: id, Hash: secrets.hash(id), Name: name, Principal: name, Owner: owner}
 	if life > 0 {
@@ -52,6 +54,11 @@ func (s *Identity) DeleteToken(ctx context.Context, id string) error {
 		if !s.mayTouch(ctx, v, t) {
 			return notFound("delete token", id)
 		}
+		if v.Cluster().Version < feature.LastOperatorToken { // from then on, apply checks this
+			if err := state.CheckOperatorRemains(v, time.Now(), t); err != nil {
+				return err
+			}
+		}
 		ctx = withTokenRecord(ctx, v, t)
 	}
 	_, err := s.propose(ctx, &command.AccessTokenDelete{ID: gallery.TokenID(id)})
@@ -68,25 +75,47 @@ func (s *Identity) mayTouch(ctx context.Context, v *state.View, t *gallery.Acces
 }
 
 // tokenOwner returns the principal of a new token. Only the operator can create operator tokens.
-func (s *Identity) tokenOwner(ctx context.Context, name string) (gallery.PrincipalID, error) {
-	if name == "" {
-		p, _ := authn.From(ctx)
-		return p.ID, nil
+func (s *Identity) tokenOwner(ctx context.Context, name, principal string) (gallery.PrincipalID, error) {
+	if principal == "" {
+		caller, _ := authn.From(ctx)
+		return caller.ID, s.checkOwnTokenName(ctx, caller, name)
 	}
-	p, err := s.principal(ctx, s.o.State.View(), name)
+	p, err := s.principal(ctx, s.o.State.View(), principal)
 	if err != nil {
 		return "", err
 	}
 	return p.ID, nil
 }
 
+// checkOwnTokenName refuses to give the caller's rights to a token that is named after another principal.
+func (s *Identity) checkOwnTokenName(ctx context.Context, caller authn.Principal, name string) error {
+	if name == "" || s.repeated(ctx, command.KindAccessTokenPut) {
+		return nil
+	}
+	namesake, err := s.principal(ctx, s.o.State.View(), name)
+	ambiguous := errors.Is(err, gallery.ErrConflict)
+	if !ambiguous && (err != nil || namesake.ID == caller.ID) {
+		return nil
+	}
+	rights := "your own rights"
+	if caller.Operator() {
+		rights = "all rights, as an operator token"
+	}
+	return errorf(gallery.ErrConflict, "%.100q is the name of a principal, but the token would have %s; "+
+		"add --principal %[1]q for a token of that principal, or choose another name", name, rights)
+}
+
 // TokenDependents returns what stops working when an access token is deleted.
 func (s *Identity) TokenDependents(ctx context.Context, id gallery.TokenID) (v1.TokenDependents, error) {
 	v := s.o.State.View()
-	out := v1.TokenDependents{Mirrors: []v1.DependentMirror{}}
 	if t := v.AccessToken(id); t == nil || !s.mayTouch(ctx, v, t) {
-		return out, notFound("get token", string(id))
+		return v1.TokenDependents{}, notFound("get token", string(id))
 	}
+	return s.dependentsOf(ctx, v, id), nil
+}
+
+func (s *core) dependentsOf(ctx context.Context, v *state.View, id gallery.TokenID) v1.TokenDependents {
+	out := v1.TokenDependents{Mirrors: []v1.DependentMirror{}}
 	for _, m := range v.Mirrors("") {
 		switch {
 		case m.Token != id:
@@ -110,5 +139,10 @@ func (s *Identity) TokenDependents(ctx context.Context, id gallery.TokenID) (v1.
 			out.JoinTokens++
 		}
 	}
-	return out, nil
+	for _, creator := range state.SASCreators(v, time.Now()) {
+		if creator.Token == id {
+			out.SASURLs++
+		}
+	}
+	return out
 }

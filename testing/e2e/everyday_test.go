@@ -110,7 +110,8 @@ func TestEverydayCommands(t *testing.T) {
 		}
 		c.says(t, "share reset prod", 0)
 
-		c.says(t, "token create ci", 0)
+		c.says(t, "token create ci", 5, "all rights", "--principal")
+		c.says(t, "token create ci --principal ci", 0)
 		c.says(t, "token delete ci", 5, "2 tokens")
 		c.says(t, "token delete lead", 0)
 		lead.says(t, "whoami", 4)

@@ -128,6 +128,7 @@ func TestRemovingTheLeader(t *testing.T) {
 		}
 	}
 	other := s.at(map[bool]string{true: "b", false: "a"}[old.Region == "a"])
+	other = other.with("LOGGIA_TOKEN=" + other.ok(t, "token", "create", "successor"))
 	other.ok(t, "members", "remove", old.ID)
 	eventually(t, "another leader, without the old one", func() error {
 		peers := read[[]v1.RaftPeer](t, other, "operator", "raft", "list-peers")

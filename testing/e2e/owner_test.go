@@ -22,7 +22,7 @@ func TestOperatorTokenFromADataDirectory(t *testing.T) {
 		token := read[v1.Token](t, local, append([]string{"operator", "issue-token", "--data", data(region)}, more...)...)
 		return s.with("LOGGIA_TOKEN=" + token.Secret).with("LOGGIA_ADDRESS=" + s.address("b")), token
 	}
-	wantTexts(t, s.run(t, "token", "delete", "admin").err, "this is the last operator token", "issue-token")
+	s.fails(t, 5, []string{"the last operator token", "token create"}, "token", "delete", "admin")
 
 	s.daemons["a"].stop(t)
 	for _, region := range []string{"b", "c"} { // one leads, and one follows
@@ -44,11 +44,18 @@ func TestOperatorTokenFromADataDirectory(t *testing.T) {
 		t.Errorf("the route is open to a client: %+v", r)
 	}
 
-	u.ok(t, "members", "remove", strings.TrimPrefix(s.address("a"), "https://"), "--force")
+	remove := []string{"members", "remove", strings.TrimPrefix(s.address("a"), "https://"), "--force"}
+	u.fails(t, 5, []string{`"admin-local", which you are using`, "token create"}, remove...)
+	created := u.run(t, "token", "create", "successor")
+	wantTexts(t, created.err, "operator token, which has all rights")
+	successor := u.with("LOGGIA_TOKEN=" + strings.TrimSpace(created.out))
+	wantTexts(t, successor.run(t, remove...).err, `ends operator token "admin"`, `ends operator token "admin-local"`)
+	u.fails(t, 4, nil, "token", "list")
+	s.at("b").fails(t, 4, nil, "token", "list")
 	for _, region := range []string{"b", "c"} {
 		local.fails(t, 4, []string{"use the data directory of"}, "operator", "issue-token", "--data", data("a"), "--address", s.address(region))
 	}
-	wantTexts(t, u.run(t, "token", "delete", "admin-local").err, "the last remaining operator token expires")
+	wantTexts(t, successor.run(t, "token", "delete", "successor").err, "the last remaining operator token expires")
 }
 
 func TestRecoveryLeavesAWorkingToken(t *testing.T) {
@@ -57,6 +64,7 @@ func TestRecoveryLeavesAWorkingToken(t *testing.T) {
 	data := filepath.Join(s.home("a"), "node")
 	for _, revoked := range []bool{false, true} {
 		if revoked {
+			s.ok(t, "token", "create", "spare")
 			s.ok(t, "token", "delete", "admin")
 		}
 		s.daemons["a"].stop(t)

@@ -28,8 +28,9 @@ func TestWithdrawnAccessIsNamed(t *testing.T) {
 	s.ok(t, "members", "join-token", "revoke", left[0].ID)
 	s.fails(t, 3, nil, "members", "join-token", "revoke", left[0].ID)
 
-	admin := read[[]v1.Token](t, s.user, "token", "list")[0]
+	successor := s.with("LOGGIA_TOKEN=" + s.ok(t, "token", "create", "successor"))
 	for _, group := range []string{"members", "region"} {
-		wantTexts(t, s.run(t, group, "remove", "a", "--dry-run").err, `"admin" was stored`, "loggia token delete "+admin.ID)
+		wantTexts(t, s.run(t, group, "remove", "a", "--dry-run").err, "will be refused", `"admin", which you are using`)
+		wantTexts(t, successor.run(t, group, "remove", "a", "--dry-run").err, `the removal ends operator token "admin"`)
 	}
 }

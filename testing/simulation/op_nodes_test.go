@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,6 +45,8 @@ func (s *sim) replaceNode() {
 // removeNode removes a member, and reports whether that needed force.
 func (s *sim) removeNode(m, through *machine) (forced bool) {
 	id := string(m.ID())
+	former := *s.operator
+	replaced := s.replaceNodeToken(id, through)
 	err := s.try(s.operator, through, func(ctx context.Context, c *session) error { return c.RemoveMember(ctx, id) })
 	s.note("    remove %s: %v", m.name, outcome(err))
 	if err != nil {
@@ -56,7 +59,32 @@ func (s *sim) removeNode(m, through *machine) (forced bool) {
 		}
 		return err
 	})
+	if replaced {
+		s.eventually(private, &former, through, "see that the token of "+m.name+" has ended", func(ctx context.Context, c *session) error {
+			if _, err := c.Tokens(ctx); !is(err, gallery.ErrUnauthenticated) {
+				return fmt.Errorf("it gets %v", err)
+			}
+			return nil
+		})
+	}
 	return err != nil
+}
+
+// replaceNodeToken gives the operator a new token if it uses one that ends with a node, and reports whether it did.
+func (s *sim) replaceNodeToken(node string, through *machine) (replaced bool) {
+	s.eventually(documented, s.operator, through, "replace the node's token", func(ctx context.Context, c *session) error {
+		tokens, err := c.NodeTokens(ctx, node, "")
+		if !slices.ContainsFunc(tokens, func(t v1.NodeToken) bool { return t.Obstacle != "" }) {
+			return err
+		}
+		successor, err := c.CreateToken(ctx, v1.TokenRequest{Name: "successor"})
+		if err == nil {
+			s.operator.token, s.token = successor.Secret, successor.Secret
+			replaced = true
+		}
+		return err
+	})
+	return replaced
 }
 
 // join starts a node with an empty data directory as a new member. The first node of each region votes.

@@ -150,6 +150,7 @@ func (s *sim) loseAllNodes(backup []byte, saved model, restore restoreFunc) {
 		s.violate(documented, "the restore left no operator token: %v", err)
 	}
 	s.operator.token = strings.TrimSpace(string(token))
+	s.token = s.operator.token
 	s.disconnect()
 	for _, m := range s.nodes[1:] {
 		s.join(m)

@@ -16,6 +16,7 @@ func init() {
 		operation{"create a URL", 4, with((*sim).createURL, version.live)},
 		operation{"use a URL", 4, with(func(s *sim, u downloadURL) { u.check(s) })},
 		operation{"revoke a URL", 2, with((*sim).revokeURL)},
+		operation{"disable a URL's creator", 1, with((*sim).disableCreator, version.live)},
 	)
 }
 
@@ -59,6 +60,28 @@ func (s *sim) createURL(v version) {
 		}})
 	s.model["url/"+s.name("")] = u
 	u.check(s)
+}
+
+func (s *sim) disableCreator(v version) {
+	if !v.intact() {
+		return
+	}
+	s.awaitCalm()
+	s.read(s.ownPull(v), v.content, v.regions[0]) // a URL needs a complete replica
+	leaver := s.createUser(v.owner, s.name("leaver"), "Reader")
+	var u v1.DownloadURL
+	s.write(request{by: leaver, what: "create a URL of " + v.String(), region: v.regions[0],
+		do: func(ctx context.Context, c *session) (err error) {
+			u, err = c.CreateDownloadURL(ctx, v.gallery, v.image, v.name, v1.DownloadURLRequest{TTLSeconds: 86400})
+			return err
+		}})
+	use := reader{by: v.owner.user, what: "use the URL of " + leaver.name, get: fetch(u.URL)}
+	s.readIf(true, use, v.content)
+	s.must(s.operator, "disable "+leaver.name, func(ctx context.Context, c *session) error {
+		_, err := c.PatchPrincipal(ctx, leaver.id, v1.PrincipalPatch{Disabled: new(true)})
+		return err
+	})
+	s.readIf(false, use, v.content)
 }
 
 func (s *sim) revokeURL(u downloadURL) {

@@ -317,6 +317,11 @@ func (c *cluster) runImage(twin *machine, e *entry) {
 func TestHeadOfARemovedNodeStopsNothing(t *testing.T) {
 	withRelease(t, []string{"a1", "b1", "a2"}, func(c *cluster, e *entry) {
 		first := c.nodes[0]
+		c.asUserIn("b", func(cl *client.Client) { // the first node's token ends with it
+			successor, err := cl.CreateToken(c.t.Context(), v1.TokenRequest{Name: "successor"})
+			c.require(err)
+			c.token = successor.Secret
+		})
 		image := c.cloneMachine(first)
 		c.asUserIn("b", func(cl *client.Client) { c.require(cl.Promote(c.t.Context(), string(c.nodes[2].ID()))) })
 		<-time.After(20 * time.Second)

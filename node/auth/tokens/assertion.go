@@ -79,6 +79,17 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	return nil
 }
 
+// assertingKey identifies the principal's key that has signed a verified assertion.
+func (s *Service) assertingKey(p *gallery.Principal, assertion string) gallery.LoginCredential {
+	for _, k := range p.Keys {
+		keys := s.clientKeys(&gallery.Principal{Keys: []gallery.PublicKey{k}}, "")
+		if _, err := open(assertion, outsideAlgorithms, func(string, jose.SignatureAlgorithm) []any { return keys }); err == nil {
+			return keyCredential(k)
+		}
+	}
+	return ""
+}
+
 // clientKeys returns the principal's key with a key id, or all its keys if none has that id. Clients name certificates
 // by thumbprint, which a JWK need not contain.
 func (s *Service) clientKeys(p *gallery.Principal, kid string) []any {

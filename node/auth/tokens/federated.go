@@ -74,7 +74,7 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 	}
 
 	log.Info("a service principal logged in with a federated token", "subject", c.Subject)
-	return s.mint(v, p, claimedGroups{}, byAssertion)
+	return s.mint(v, p, claimedGroups{}, proof{byAssertion, federatedCredential(credential)})
 }
 
 func clientError(number int, format string, args ...any) error {

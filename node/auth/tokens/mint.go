@@ -32,23 +32,24 @@ const (
 
 // body is the payload of Loggia's tokens. The fields are ordered for human readers.
 type body struct {
-	Audience       string   `json:"aud"`
-	Issuer         string   `json:"iss"`
-	Issued         int64    `json:"iat"`
-	NotBefore      int64    `json:"nbf"`
-	Expires        int64    `json:"exp"`
-	AppID          string   `json:"appid,omitempty"`
-	AppACR         string   `json:"appidacr,omitempty"`
-	IDType         string   `json:"idtyp"` // app or user
-	Object         string   `json:"oid"`
-	Subject        string   `json:"sub"`
-	Tenant         string   `json:"tid"`
-	Name           string   `json:"name,omitempty"`
-	UPN            string   `json:"upn,omitempty"`
-	Groups         []string `json:"groups,omitempty"`
-	UnmatchedGroup string   `json:"unmatched_group,omitempty"`
-	Unique         string   `json:"uti"`
-	Version        string   `json:"ver"`
+	Audience       string                  `json:"aud"`
+	Issuer         string                  `json:"iss"`
+	Issued         int64                   `json:"iat"`
+	NotBefore      int64                   `json:"nbf"`
+	Expires        int64                   `json:"exp"`
+	AppID          string                  `json:"appid,omitempty"`
+	AppACR         string                  `json:"appidacr,omitempty"`
+	IDType         string                  `json:"idtyp"` // app or user
+	Object         string                  `json:"oid"`
+	Subject        string                  `json:"sub"`
+	Tenant         string                  `json:"tid"`
+	Name           string                  `json:"name,omitempty"`
+	UPN            string                  `json:"upn,omitempty"`
+	Groups         []string                `json:"groups,omitempty"`
+	UnmatchedGroup string                  `json:"unmatched_group,omitempty"`
+	Credential     gallery.LoginCredential `json:"login_credential,omitempty"`
+	Unique         string                  `json:"uti"`
+	Version        string                  `json:"ver"`
 }
 
 // Minted is an access token.
@@ -59,7 +60,13 @@ type Minted struct {
 	Principal gallery.PrincipalID
 }
 
-func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how string) (Minted, error) {
+// proof says how a principal has authenticated.
+type proof struct {
+	method     string // bySecret or byAssertion; empty for a user
+	credential gallery.LoginCredential
+}
+
+func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how proof) (Minted, error) {
 	c := v.Cluster()
 	now := s.o.Clock.Now()
 	row := current(v.SigningKeys(), now)
@@ -78,7 +85,8 @@ func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how s
 		NotBefore:      now.Unix(),
 		Expires:        now.Add(TokenLife).Unix(),
 		AppID:          string(p.AppID),
-		AppACR:         how,
+		AppACR:         how.method,
+		Credential:     how.credential,
 		IDType:         "app",
 		Object:         string(p.ID),
 		Subject:        string(p.ID),
@@ -135,6 +143,7 @@ type Bearer struct {
 	Expires   time.Time
 
 	UnmatchedGroup string // see authn.Principal
+	Credential     gallery.LoginCredential
 }
 
 // Verify checks the algorithm, key, signature, issuer, audience and times of a Loggia token. The caller must still
@@ -156,7 +165,8 @@ func (s *Service) Verify(v View, token string) (Bearer, error) {
 		Tenant string   `json:"tid"`
 		Groups []string `json:"groups"`
 
-		UnmatchedGroup string `json:"unmatched_group"`
+		UnmatchedGroup string                  `json:"unmatched_group"`
+		Credential     gallery.LoginCredential `json:"login_credential"`
 	}
 	if err := json.Unmarshal(payload, &got); err != nil || !gallery.ValidID(got.Object) ||
 		c.Subject != got.Object || len(got.Groups) > MaxGroups {
@@ -167,6 +177,7 @@ func (s *Service) Verify(v View, token string) (Bearer, error) {
 		Tenant:         gallery.TenantID(got.Tenant),
 		Expires:        c.Expires.time(),
 		UnmatchedGroup: got.UnmatchedGroup,
+		Credential:     got.Credential,
 	}
 	for _, g := range got.Groups {
 		out.Groups = append(out.Groups, gallery.PrincipalID(g))

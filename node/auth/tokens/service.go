@@ -120,15 +120,19 @@ func (s *Service) client(v View, g sts.Grant) (Minted, error) {
 }
 
 // proves reports whether the client has authenticated as p. It does the same work if p is nil.
-func (s *Service) proves(v View, p *gallery.Principal, g sts.Grant) (bool, string) {
+func (s *Service) proves(v View, p *gallery.Principal, g sts.Grant) (bool, proof) {
 	if g.Assertion != "" {
 		if err := s.assertion(v, p, g); err != nil {
 			s.o.Logger.Debug("a client assertion was refused", "client", g.Client, "error", err)
-			return false, ""
+			return false, proof{}
 		}
-		return true, byAssertion
+		return true, proof{byAssertion, s.assertingKey(p, g.Assertion)}
 	}
-	return hasSecret(p, g.Secret, s.o.Clock.Now()), bySecret
+	secret := matchingSecret(p, g.Secret, s.o.Clock.Now())
+	if secret == nil {
+		return false, proof{}
+	}
+	return true, proof{bySecret, secretCredential(secret)}
 }
 
 // catchUp updates the state if a leader responds in time. An unknown client may have just been created through another

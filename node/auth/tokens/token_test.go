@@ -274,7 +274,7 @@ func TestRotation(t *testing.T) {
 func TestOldKeySignsUntilThereIsANewOne(t *testing.T) {
 	r := newRig(t)
 	r.now = start.Add(2 * keyLife)
-	if _, err := r.mint(r.rows, r.rows.principals[0], claimedGroups{}, ""); err != nil {
+	if _, err := r.mint(r.rows, r.rows.principals[0], claimedGroups{}, proof{}); err != nil {
 		t.Errorf("a cluster that had no leader for a month issues no tokens: %v", err)
 	}
 }
@@ -297,7 +297,7 @@ func FuzzVerify(f *testing.F) {
 	key := firstKey()
 	r.rows.keys = []*gallery.SigningKey{&key}
 	s := New(Options{State: func() View { return r.rows }, Secret: clusterSecret, Clock: nodetest.Clock(func() time.Time { return r.now })})
-	m, err := s.mint(r.rows, &gallery.Principal{ID: objectID, Tenant: tenantID}, claimedGroups{}, "")
+	m, err := s.mint(r.rows, &gallery.Principal{ID: objectID, Tenant: tenantID}, claimedGroups{}, proof{})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -39,6 +39,7 @@ type Versions interface {
 type Rights interface {
 	Allowed(ctx context.Context, action, scope, named string) error
 	Read(ctx context.Context, g, i, number string) error
+	SASCreatorAllowed(*gallery.Snapshot, gallery.AccessID) bool
 	// All reports whether the caller may read everything in a domain. Other callers get no frame with a chunk that is
 	// not in the requested disk. A frame can hold chunks of related versions, and after compaction those of any
 	// version.

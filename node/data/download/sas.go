@@ -34,6 +34,9 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 	if s == nil || s.Disk == "" || v.Disk(s.Disk) == nil || !s.Granted(access, l.Clock.Now()) {
 		return fileserver.Source{}, errNotGranted()
 	}
+	if !r.SASCreatorAllowed(s, access) {
+		return fileserver.Source{}, errNotGranted()
+	}
 	if err := r.AuthorizeSAS(ctx, s); err != nil {
 		return fileserver.Source{}, err
 	}
@@ -96,18 +99,26 @@ func (r *Reader) AuthorizeSAS(ctx context.Context, s *gallery.Snapshot) error {
 	return r.o.Rights.Allowed(ctx, s.Ref.Kind.Type()+action, s.Scope(), "the SAS URL")
 }
 
+// SASCreatorAllowed reports whether the creator of a SAS URL could still grant it.
+func (r *Reader) SASCreatorAllowed(s *gallery.Snapshot, access gallery.AccessID) bool {
+	return r.o.Rights.SASCreatorAllowed(s, access)
+}
+
 func errNotGranted() error {
 	return &gallery.Error{Kind: gallery.ErrNotFound, Op: "open SAS URL", Message: "the URL is invalid, expired or revoked"}
 }
 
-// checkRevoked fails once the access or the exported version is revoked, or the snapshot is deleted. opened is the
-// snapshot as it was when the download started. Expiry alone does not stop a download that has started.
+// checkRevoked fails once the access, its creator's or the exported version is revoked, or the snapshot is deleted. opened
+// is the snapshot as it was when the download started. Expiry alone does not stop a download that has started.
 func (l SASDisks) checkRevoked(opened *gallery.Snapshot, access gallery.AccessID) error {
 	v := l.Files.reader.o.State.View()
 	current := v.Snapshot(opened.Ref)
 	now := l.Clock.Now()
 	// A new grant also drops expired URLs from the list, but only a revocation leaves it empty.
 	if current == nil || len(current.Access) == 0 || opened.Granted(access, now) && !current.Granted(access, now) {
+		return errNotGranted()
+	}
+	if !l.Files.reader.SASCreatorAllowed(opened, access) {
 		return errNotGranted()
 	}
 	return v.ExportWithheld(opened)

@@ -29,9 +29,11 @@ import (
 
 const sweepInterval = 10 * time.Second
 
-// Policy enforces a disk's network access policy on a request. *download.Reader implements it.
+// Policy checks a request against a disk's network access policy and the rights of the URL's creator.
+// *download.Reader implements it.
 type Policy interface {
 	AuthorizeSAS(context.Context, *gallery.Snapshot) error
+	SASCreatorAllowed(*gallery.Snapshot, gallery.AccessID) bool
 }
 
 // Store holds the uploads of one node. It is safe for concurrent use.
@@ -53,7 +55,8 @@ type Store struct {
 func (s *Store) path(row *gallery.Snapshot) string { return filepath.Join(s.Dir, row.UniqueID) }
 
 func (s *Store) granted(ref gallery.SnapshotRef, access gallery.AccessID) (*gallery.Snapshot, error) {
-	if row := s.State.View().Snapshot(ref); row != nil && row.Granted(access, s.Clock.Now()) {
+	row := s.State.View().Snapshot(ref)
+	if row != nil && row.Granted(access, s.Clock.Now()) && s.Policy.SASCreatorAllowed(row, access) {
 		return row, nil
 	}
 	return nil, gallery.ErrNotFound

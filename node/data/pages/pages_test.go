@@ -33,7 +33,7 @@ func TestUploadFile(t *testing.T) {
 	c.Apply(&command.SnapshotGrant{Ref: ref, Access: access, Life: time.Hour, WriteTo: s.Self})
 	route, err := s.Route(t.Context(), ref, access)
 	c.Must(nil, err)
-	other := &Store{Self: c.Machine.View().Nodes("south")[0].ID, Region: "south", State: s.State, Clock: steady.System{}, Reads: s.Reads}
+	other := &Store{Self: c.Machine.View().Nodes("south")[0].ID, Region: "south", State: s.State, Policy: allowAll{}, Clock: steady.System{}, Reads: s.Reads}
 	if r, err := other.Route(t.Context(), ref, access); err != nil || r.Upload != nil || len(r.Nodes) != 1 || r.Nodes[0] != s.Self {
 		t.Errorf("another node must forward to the one with the pages: %+v, %v", r, err)
 	}
@@ -79,4 +79,5 @@ func TestUploadFile(t *testing.T) {
 
 type allowAll struct{}
 
-func (allowAll) AuthorizeSAS(context.Context, *gallery.Snapshot) error { return nil }
+func (allowAll) SASCreatorAllowed(*gallery.Snapshot, gallery.AccessID) bool { return true }
+func (allowAll) AuthorizeSAS(context.Context, *gallery.Snapshot) error      { return nil }

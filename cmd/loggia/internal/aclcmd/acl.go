@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -150,12 +149,7 @@ func principalCommand(env *cli.Env) *cobra.Command {
 			Short: "Delete a principal and its role assignments",
 			Args:  cobra.ExactArgs(1),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-				p, _ := cl.Principal(cmd.Context(), args[0]) // only for the warning
-				if err := cl.DeletePrincipal(cmd.Context(), args[0]); err != nil {
-					return err
-				}
-				warnIfRecreated(cmd.Context(), env.UI, cl, p)
-				return nil
+				return cl.DeletePrincipal(cmd.Context(), args[0])
 			}),
 		}, secretCommand(env), keyCommand(env), federationCommand(env))
 	return cmd
@@ -406,17 +400,5 @@ func warnIfStale(ui *output.Printer, name string, p v1.Principal) {
 		ui.Warnf("%s belongs to a removed issuer, so this does not affect logins; see loggia acl principal list", name)
 	case p.LoginName != "" && strings.EqualFold(name, p.UserName):
 		ui.Warnf("%s is the user %s, who last logged in as %q", name, p.ID, p.LoginName)
-	}
-}
-
-// warnIfRecreated warns if a deleted user gets a new principal by logging in.
-func warnIfRecreated(ctx context.Context, ui *output.Printer, cl *client.Client, deleted v1.Principal) {
-	if deleted.Kind != "User" || deleted.Issuer == "" {
-		return
-	}
-	issuers, _ := cl.Issuers(ctx)
-	if slices.ContainsFunc(issuers.Value, func(i v1.Issuer) bool { return i.Name == deleted.Issuer && i.AutoCreate }) {
-		ui.Warnf("if the account still exists at %s, its next login creates the user again, with the roles of its groups; "+
-			"to keep somebody out, disable the user instead", deleted.Issuer)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -69,13 +68,6 @@ func (i *issuerFlags) readCA() error {
 	return err
 }
 
-func printIssuer(ui *output.Printer, i v1.Issuer) error {
-	if finding, open := doctor.OpenIssuer(i); open {
-		ui.Warnf("%s. %s", finding.Detail, finding.Advice)
-	}
-	return ui.Print(i, issuerTable(i))
-}
-
 func issuerAdd(env *cli.Env) *cobra.Command {
 	var i issuerFlags
 	cmd := &cobra.Command{Use: "add NAME", Short: "Add a trusted OIDC provider", Args: cobra.ExactArgs(1)}
@@ -98,7 +90,7 @@ func issuerAdd(env *cli.Env) *cobra.Command {
 					"remove %[1]s and add it with --adopt %[2]s", made.Name, id)
 			}
 		}
-		return printIssuer(env.UI, made)
+		return env.UI.Print(made, issuerTable(made))
 	})
 	return cmd
 }
@@ -156,7 +148,7 @@ so a new --url or --user-claim needs --same-subjects. For another provider, add 
 		if err != nil {
 			return err
 		}
-		return printIssuer(env.UI, changed)
+		return env.UI.Print(changed, issuerTable(changed))
 	})
 	return cmd
 }

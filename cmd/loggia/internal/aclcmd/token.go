@@ -39,12 +39,15 @@ func Token(env *cli.Env) *cobra.Command {
 			if r.Principal != "" {
 				checkName(cmd.Context(), env.UI, cl, r.Principal)
 			}
+			if t.Principal == "" {
+				env.UI.Notef("note: %q is an operator token, which has all rights; --principal limits a token to one principal's roles", t.Name)
+			}
 			found, err := lookup.Token(cmd.Context(), cl, t.Name)
 			warnIfNameTaken(env.UI, "token", t.Name, t.ID, found, err)
 			return env.UI.PrintSecret(t, output.Table{Rows: [][]string{{t.Secret}}})
 		}),
 	}
-	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you)")
+	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you; an operator token has all rights)")
 	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 30d (default: does not expire)")
 
 	cmd.AddCommand(create,
@@ -78,15 +81,18 @@ func deleteTokenCommand(env *cli.Env) *cobra.Command {
 		Short: "Revoke an access token, by name or id",
 		Args:  cobra.ExactArgs(1),
 		Long: `A name selects the token that has not expired, if there is one. The cluster removes expired tokens after
-30 days, unless a mirror, a download URL or a join token that they have created is still in use.`,
+30 days, unless a mirror, a URL or a join token that they have created is still in use.
+
+The last operator token cannot be revoked. Create another one first.`,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			id, err := lookup.Token(cmd.Context(), cl, args[0])
 			if err != nil {
 				return err
 			}
 			all, _ := cl.Tokens(cmd.Context()) // only for the warning; an operator may always list them
-			if warning := lockoutWarning(all.Value, id, time.Now()); warning != "" {
-				env.UI.Warnf("%s; to get another, run on a node: loggia operator issue-token --data DIR", warning)
+			if end := operatorAccessEnd(all.Value, id); end.After(time.Now()) {
+				env.UI.Warnf("the last remaining operator token expires at %s; "+
+					"to get another, run on a node: loggia operator issue-token --data DIR", printable.Time(end))
 			}
 			warnOfDependents(cmd.Context(), env.UI, cl, id)
 			if err := env.UI.Confirm(cmd, "Permanently delete token "+args[0]+"?"); err != nil {
@@ -123,35 +129,33 @@ func warnOfDependents(ctx context.Context, ui *output.Printer, cl *client.Client
 	}
 	add(found.HiddenMirrors, "mirror", " that you may not read")
 	add(found.DownloadURLs, "download URL", "")
+	add(found.SASURLs, "SAS URL", "")
 	add(found.JoinTokens, "join token", "")
 	if len(others) > 0 {
 		ui.Warnf("deleting this token also ends %s", strings.Join(others, ", "))
 	}
 }
 
-// lockoutWarning says how the deletion of a token ends the operator's access, or returns "" if it does not.
-func lockoutWarning(all []v1.Token, id string, now time.Time) string {
-	var deleted *v1.Token
+// operatorAccessEnd returns when the other operator tokens expire, if the one with an id is the last that never does.
+// Otherwise it returns the zero time.
+func operatorAccessEnd(all []v1.Token, id string) time.Time {
 	var lastExpiry time.Time
+	permanent := false
 	for _, t := range all {
 		switch {
-		case t.Principal != "" || !t.Expires.IsZero() && !t.Expires.After(now):
+		case t.Principal != "":
 		case strings.EqualFold(t.ID, id):
-			deleted = &t
+			permanent = t.Expires.IsZero()
 		case t.Expires.IsZero():
-			return ""
+			return time.Time{}
 		case t.Expires.After(lastExpiry):
 			lastExpiry = t.Expires
 		}
 	}
-	switch {
-	case deleted == nil:
-	case lastExpiry.IsZero():
-		return "this is the last operator token"
-	case deleted.Expires.IsZero():
-		return "the last remaining operator token expires at " + printable.Time(lastExpiry)
+	if !permanent {
+		return time.Time{}
 	}
-	return ""
+	return lastExpiry
 }
 
 // warnIfNameTaken warns if another object already has the name of a newly created one, since names need not be unique.

@@ -71,11 +71,13 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove a node permanently; its id cannot be reused",
-		Args:  cobra.ExactArgs(1),
+		Long: `Remove a node permanently, and end the operator tokens from its data directory. The command exits with 5 while you
+or a mirror use such a token.`,
+		Args: cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			warnOfDispute(cmd.Context(), env.UI, cl, "removing a node can leave only the wrong state")
 			question := "Permanently remove node " + args[0] + "? Its id cannot be used again."
-			warnOfNodeTokens(cmd.Context(), env.UI, cl, args[0], "")
+			nameNodeTokens(cmd, env.UI, cl, args[0], "")
 			if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{Node: args[0]}, question); !proceed {
 				return err
 			}

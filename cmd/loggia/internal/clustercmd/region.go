@@ -37,7 +37,7 @@ Run the same command again to continue after an interruption.`,
 		Args: cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			question := "Permanently delete region " + args[0] + "?"
-			warnOfNodeTokens(cmd.Context(), env.UI, cl, "", args[0])
+			nameNodeTokens(cmd, env.UI, cl, "", args[0])
 			if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{Region: args[0]}, question); !proceed {
 				return err
 			}

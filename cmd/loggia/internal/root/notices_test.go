@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -82,24 +81,6 @@ func TestCommandsSayWhatHappened(t *testing.T) {
 	} {
 		if got := runAgainst(t, responses, test.line); !strings.Contains(got, test.want) || strings.Contains(got, cmp.Or(test.unwanted, "error:")) {
 			t.Errorf("loggia %s: want %q and no %q:\n%s", test.line, test.want, test.unwanted, got)
-		}
-	}
-}
-
-func TestIssuerAddWarnsOfPublicCI(t *testing.T) {
-	isolateUser(t)
-	url, ca := serveTLS(t, func(w http.ResponseWriter, r *http.Request) { // echoes the issuer, and contacts nobody
-		body, _ := io.ReadAll(r.Body)
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(body)
-	})
-	for flag, want := range map[string]bool{"--auto-create": true, "--auto-create=false": false} {
-		var warnings strings.Builder
-		root := New("dev", io.Discard, &warnings)
-		root.SetArgs([]string{"acl", "issuer", "add", "ci", "--url", "https://gitlab.com", "--client-id", "loggia", flag,
-			"--address", url, "--cacert", ca, "--token", "t"})
-		if err := root.ExecuteContext(t.Context()); err != nil || strings.Contains(warnings.String(), "any stranger") != want {
-			t.Errorf("%s: %v, %q", flag, err, warnings.String())
 		}
 	}
 }

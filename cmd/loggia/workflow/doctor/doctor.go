@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/publicci"
 	"loggia/node/health"
 )
 
@@ -158,18 +158,9 @@ func (d *doctor) fetch(ctx context.Context, check, subject string, request func(
 	return false
 }
 
-// publicCIIssuers are the OIDC issuers of public CI services. Anyone who runs a job on one of them can get a token with
-// any audience.
-var publicCIIssuers = []string{
-	"https://token.actions.githubusercontent.com",
-	"https://gitlab.com",
-	"https://agent.buildkite.com",
-	"https://app.terraform.io",
-}
-
-// OpenIssuer reports whether an issuer automatically creates a user for anyone's job on a public CI service. The
-// Finding is the warning to show in that case.
-func OpenIssuer(i v1.Issuer) (Finding, bool) {
+// openIssuer reports whether an issuer automatically creates a user for anyone's job on a public CI service, which earlier
+// releases accepted. The Finding is the warning to show in that case.
+func openIssuer(i v1.Issuer) (Finding, bool) {
 	return Finding{
 			Status:  Warning,
 			Check:   "issuer",
@@ -178,7 +169,7 @@ func OpenIssuer(i v1.Issuer) (Finding, bool) {
 			Advice: fmt.Sprintf(`Run "loggia acl issuer remove %s", and give CI access with "loggia acl principal federation add".`,
 				i.Name),
 		},
-		i.AutoCreate && slices.Contains(publicCIIssuers, strings.ToLower(strings.TrimRight(i.URL, "/")))
+		i.AutoCreate && publicci.IsIssuer(i.URL)
 }
 
 func (d *doctor) checkIssuers(ctx context.Context, cl *client.Client, _ v1.Status) {
@@ -188,7 +179,7 @@ func (d *doctor) checkIssuers(ctx context.Context, cl *client.Client, _ v1.Statu
 		return err
 	})
 	for _, i := range issuers.Value {
-		if finding, open := OpenIssuer(i); open {
+		if finding, open := openIssuer(i); open {
 			d.findings = append(d.findings, finding)
 		}
 	}

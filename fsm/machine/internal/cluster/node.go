@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/identity"
 	"loggia/fsm/machine/internal/replicas"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -106,6 +108,11 @@ func nodeRemove(e *apply.Entry, c *command.NodeRemove) (*apply.None, error) {
 	if row == nil {
 		return nil, apply.NotFound("node", c.ID)
 	}
+	if c.EndTokens {
+		if err := endNodeTokens(e, row); err != nil {
+			return nil, err
+		}
+	}
 	for _, r := range e.ReplicasOfNode(c.ID) {
 		replicas.EndReplicaClaim(e.Tx, r, "its node was removed")
 	}
@@ -118,6 +125,18 @@ func nodeRemove(e *apply.Entry, c *command.NodeRemove) (*apply.None, error) {
 	}
 	deleteNode(e.Tx, row)
 	return nil, nil
+}
+
+// endNodeTokens deletes the operator tokens of nodes, and counts them in the entry's event.
+func endNodeTokens(e *apply.Entry, nodes ...*gallery.Node) error {
+	tokens := state.TokensOfNodes(e.View, nodes...)
+	if err := identity.DeleteAccessTokens(e.Tx, tokens...); err != nil {
+		return err
+	}
+	if len(tokens) > 0 {
+		e.AddNote(fmt.Sprintf("operator tokens ended: %d", len(tokens)))
+	}
+	return nil
 }
 
 // deleteNode deletes a node and records its id, so that it cannot join again.

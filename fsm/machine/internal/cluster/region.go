@@ -42,6 +42,11 @@ func regionRemove(e *apply.Entry, c *command.RegionRemove) (*command.RegionRemov
 			replicas.RequestReadBacks(e.Tx, c.Region)
 		}
 	}
+	if c.EndTokens {
+		if err := endNodeTokens(e, e.Nodes(c.Region)...); err != nil {
+			return nil, err
+		}
+	}
 
 	out := &command.RegionRemoved{}
 	galleries.DropTargets(e, c.Region, out)

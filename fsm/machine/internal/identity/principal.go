@@ -190,6 +190,9 @@ func principalSetDisabled(e *apply.Entry, c *command.PrincipalSetDisabled) (*gal
 func principalLoginName(e *apply.Entry, c *command.PrincipalLoginName) (*gallery.Principal, error) {
 	return changePrincipal(e.Tx, c.ID, func(row *gallery.Principal) error {
 		row.LoginName = c.Name
+		if c.Groups != nil && (row.LoginGroups == nil || !c.Groups.Asserted.Before(row.LoginGroups.Asserted)) {
+			row.LoginGroups = &gallery.LoginGroups{IDs: c.Groups.IDs, Asserted: c.Groups.Asserted.UTC()}
+		}
 		return row.Validate()
 	})
 }

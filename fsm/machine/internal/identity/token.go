@@ -33,8 +33,20 @@ func accessTokenDelete(e *apply.Entry, c *command.AccessTokenDelete) (*apply.Non
 	if row == nil {
 		return nil, apply.NotFound("access token", c.ID)
 	}
-	state.Delete(e.Tx, row)
-	return nil, nil
+	return nil, DeleteAccessTokens(e.Tx, row)
+}
+
+// DeleteAccessTokens deletes tokens, unless they include the last valid operator token.
+func DeleteAccessTokens(tx *state.Tx, rows ...*gallery.AccessToken) error {
+	if apply.Knows(tx.View, feature.LastOperatorToken) {
+		if err := state.CheckOperatorRemains(tx.View, tx.Now(), rows...); err != nil {
+			return err
+		}
+	}
+	for _, row := range rows {
+		state.Delete(tx, row)
+	}
+	return nil
 }
 
 func joinTokenPut(e *apply.Entry, c *command.JoinTokenPut) (*gallery.JoinToken, error) {

@@ -273,7 +273,7 @@ func snapshotGrant(e *apply.Entry, c *command.SnapshotGrant) (*gallery.Snapshot,
 		if len(row.Access) >= gallery.MaxAccess {
 			return apply.Fail(gallery.ErrQuota, "", "it has the maximum of %d active SAS URLs; revoke them first", gallery.MaxAccess)
 		}
-		row.Access = append(row.Access, gallery.Access{ID: c.Access, Expires: e.Now().Add(c.Life)})
+		row.Access = append(row.Access, gallery.Access{ID: c.Access, Expires: e.Now().Add(c.Life), Creator: c.Creator})
 		return nil
 	})
 }
