@@ -31,6 +31,8 @@ type member struct {
 
 	capacity float64        // bytes that an OVF descriptor declares for this disk, or 0
 	verified []checksum.Sum // checksums that matched; a repeated manifest line is skipped
+
+	accounted bool // it is a part of a disk, or a warning has named it
 }
 
 // head returns the first n bytes, or fewer if the member is shorter.
@@ -149,6 +151,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 	}
 
 	for _, m := range chosen {
+		m.accounted = true
 		inner := file{
 			name:         m.name,
 			member:       m.name,
@@ -165,6 +168,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 			if err != nil {
 				return nil, err
 			}
+			extent.accounted = true
 			return l.extract(ctx, extent)
 		}
 
@@ -174,6 +178,9 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 		if err := l.add(ctx, inner); err != nil {
 			return m.wrap(err)
 		}
+	}
+	if f.wanted == "" {
+		l.warnOfUnlisted(a)
 	}
 	return nil
 }

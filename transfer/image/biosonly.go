@@ -36,7 +36,20 @@ func BIOSOnly(disk io.ReaderAt) bool {
 	if protective {
 		return gptIsBIOSOnly(disk)
 	}
-	return mbr.end > 0 && !hasMagic(b, 3, "NTFS    ")
+	if mbr.end == 0 || hasMagic(b, 3, "NTFS    ") {
+		return false
+	}
+	for entry := range slices.Chunk(b[446:510], 16) {
+		if isFAT(entry[4]) && hasEFIDirectory(disk, int64(le.Uint32(entry[8:]))*diskformat.SectorSize) {
+			return false
+		}
+	}
+	return true
+}
+
+// isFAT reports whether the type of an MBR partition is that of a FAT file system.
+func isFAT(kind byte) bool {
+	return slices.Contains([]byte{0x01, 0x04, 0x06, 0x0b, 0x0c, 0x0e}, kind)
 }
 
 func readExactly(disk io.ReaderAt, offset, size int64) ([]byte, bool) {

@@ -73,3 +73,18 @@ func FuzzBIOSOnly(f *testing.F) {
 	f.Add(gptOfTypes(0, gptBIOSBoot, "any other type.."))
 	f.Fuzz(func(_ *testing.T, disk []byte) { BIOSOnly(bytes.NewReader(disk)) })
 }
+
+func TestMBRWithAnEFIDirectoryBootsWithUEFI(t *testing.T) {
+	disk := make([]byte, 64<<10)
+	copy(disk[446:], "\x80\x00\x00\x00\x0e\x00\x00\x00\x01\x00\x00\x00\x7f") // FAT16, from sector 1
+	copy(disk[510:], "\x55\xaa")
+	copy(disk[512+11:], "\x00\x02\x01\x01") // its root follows 1 reserved sector of 512 bytes
+	copy(disk[512+54:], "FAT16")
+	if !BIOSOnly(bytes.NewReader(disk)) {
+		t.Error("the disk has no EFI directory yet")
+	}
+	copy(disk[1024:], "EFI        \x10")
+	if BIOSOnly(bytes.NewReader(disk)) {
+		t.Error("the EFI directory was not found")
+	}
+}

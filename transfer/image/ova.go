@@ -3,12 +3,14 @@ package image
 import (
 	"context"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
 	"loggia/diskformat"
 	"loggia/internal/checksum"
 	"loggia/internal/lazyregexp"
+	"loggia/internal/remedy"
 )
 
 // ovfDisks returns the disks of the machine that a descriptor describes, or none if it describes several.
@@ -25,8 +27,11 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 
 	var disks []*member
 	for _, d := range e.Disks {
+		if d.File == "" && d.ID == e.bootDisk && d.ID != "" {
+			return nil, refuse(diskformat.ErrUnsupported, "disk %.80q is marked for booting, but is blank and has no file; "+
+				"choose another one with %s", d.ID, remedy.Member)
+		}
 		if d.File == "" {
-			l.warn("skipped disk %.80q of the OVA: it is blank and has no file", d.ID)
 			continue
 		}
 
@@ -39,10 +44,7 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 				"export it again with ovftool", d.ID)
 		}
 
-		m, err := a.sibling(descriptor, e.Files[i].Href)
-		if unescaped, invalid := url.PathUnescape(e.Files[i].Href); err != nil && invalid == nil {
-			m, err = a.sibling(descriptor, unescaped)
-		}
+		m, err := a.referenced(descriptor, e.Files[i].Href)
 		if err != nil {
 			return nil, err
 		}
@@ -53,7 +55,37 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 		}
 		disks = append(disks, m)
 	}
+
+	if len(disks) > 0 { // otherwise the archive is searched like any other
+		l.image.Warnings = append(l.image.Warnings, e.omissions()...)
+		for _, f := range e.Files {
+			if m, err := a.referenced(descriptor, f.Href); err == nil {
+				m.accounted = true
+			}
+		}
+	}
 	return disks, nil
+}
+
+// referenced returns the file that a descriptor names. Some exporters escape the name as in a URL.
+func (a *archive) referenced(descriptor *member, href string) (*member, error) {
+	m, err := a.sibling(descriptor, href)
+	if unescaped, invalid := url.PathUnescape(href); err != nil && invalid == nil {
+		return a.sibling(descriptor, unescaped)
+	}
+	return m, err
+}
+
+// warnOfUnlisted names the files of an OVA that were not read as disks, and that no other warning has named.
+func (l *loader) warnOfUnlisted(a *archive) {
+	if len(a.withExtension(".ovf")) == 0 {
+		return
+	}
+	for _, m := range a.list() {
+		if !m.accounted && !slices.Contains([]string{".ovf", ".mf", ".cert"}, strings.ToLower(path.Ext(m.name))) {
+			l.warn("%s", leftOut(m.name, ""))
+		}
+	}
 }
 
 // noteDescriptor keeps an OVA's descriptor and the capacities of its disks when the user picks one with --member. That flag

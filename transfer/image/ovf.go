@@ -26,6 +26,13 @@ type ovfEnvelope struct {
 	Items        []ovfItem `xml:"VirtualSystem>VirtualHardwareSection>Item"`
 	StorageItems []ovfItem `xml:"VirtualSystem>VirtualHardwareSection>StorageItem"` // OVF 2
 	Collection   *struct{} `xml:"VirtualSystemCollection"`
+
+	Sizes       []ovfSize       `xml:"DeploymentOptionSection>Configuration"`
+	BootOrder   []ovfBootDevice `xml:"VirtualSystem>BootOrderSection"`
+	ExtraConfig []ovfSetting    `xml:"VirtualSystem>VirtualHardwareSection>ExtraConfig"`
+
+	size     string // the id of the chosen size, or "" if there is only one
+	bootDisk string // the id of the disk that is marked for booting, or ""
 }
 
 type ovfFile struct {
@@ -40,6 +47,7 @@ type ovfDisk struct {
 	Parent   string `xml:"parentRef,attr"`
 	Capacity string `xml:"capacity,attr"`
 	Units    string `xml:"capacityAllocationUnits,attr"`
+	Boot     string `xml:"boot,attr"` // oVirt
 }
 
 // ovfItem is a device: a controller, or a drive whose HostResource is a reference such as "ovf:/disk/vmdisk1".
@@ -47,23 +55,44 @@ type ovfItem struct {
 	InstanceID, ResourceType, HostResource string
 	Address                                string // a controller's bus number
 	Parent, AddressOnParent                string // a drive's controller and unit number
+	BootOrder                              string // oVirt; 1 is the first
+
+	Sizes string `xml:"configuration,attr"` // the ids of the sizes that have the device; empty for all
 }
 
-// parseOVF parses a descriptor and sorts its disks by their addresses in the machine.
-func parseOVF(text []byte) (ovfEnvelope, error) {
-	var e ovfEnvelope
+// diskID returns the id of the disk in a drive. For another device, it returns something that is no disk's id.
+func (i ovfItem) diskID() string {
+	resource := strings.TrimSpace(i.HostResource)
+	if strings.HasPrefix(strings.TrimPrefix(resource, "ovf:"), "/file/") {
+		return resource
+	}
+	return path.Base(resource)
+}
+
+func decodeOVF(text []byte, into any) error {
 	decoder := xml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(text, []byte("?"))))
 	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // only ASCII matters
-	if err := decoder.Decode(&e); err != nil {
+	return decoder.Decode(into)
+}
+
+// parseOVF parses a descriptor, and keeps the devices and disks of one size, all in Items and Disks. The disk that is
+// marked for booting comes first, and the others follow by their addresses in the machine.
+func parseOVF(text []byte) (ovfEnvelope, error) {
+	var e ovfEnvelope
+	if err := decodeOVF(text, &e); err != nil {
 		return e, refuse(diskformat.ErrInconsistent, "invalid OVF descriptor (%.200q); choose a disk with %s",
 			err, remedy.Member)
 	}
+	e.Items = append(e.Items, e.StorageItems...)
+	e.keepOneSize()
 	if len(e.Disks) > maxDisks {
 		return e, refuse(diskformat.ErrTooLarge, "the OVA has %d disks and the limit is %d; choose one with %s",
 			len(e.Disks), maxDisks, remedy.Member)
 	}
+
 	addresses := e.diskAddresses()
 	slices.SortStableFunc(e.Disks, func(a, b ovfDisk) int { return slices.Compare(addresses[a.ID], addresses[b.ID]) })
+	e.moveBootDiskFirst()
 	return e, nil
 }
 
@@ -75,15 +104,10 @@ func (e *ovfEnvelope) diskAddresses() map[string][]int {
 		addresses[d.ID] = []int{math.MaxInt}
 	}
 
-	items := slices.Concat(e.Items, e.StorageItems)
+	items := e.Items
 	typeRanks := map[string]int{}
-	number := func(text string) int {
-		n, _ := strconv.Atoi(strings.TrimSpace(text)) // addresses are optional
-		return n
-	}
-
 	for position, drive := range items {
-		id := path.Base(strings.TrimSpace(drive.HostResource))
+		id := drive.diskID()
 		if len(addresses[id]) != 1 {
 			continue // not a disk, or a disk that is already attached
 		}
@@ -102,6 +126,12 @@ func (e *ovfEnvelope) diskAddresses() map[string][]int {
 			number(drive.AddressOnParent), position}
 	}
 	return addresses
+}
+
+// number returns the value of an optional number, or 0.
+func number(text string) int {
+	n, _ := strconv.Atoi(strings.TrimSpace(text))
+	return n
 }
 
 // allocationUnits matches "byte", "byte * 2^30" and "byte * 10^9", without spaces and in lower case.

@@ -1,0 +1,53 @@
+package image
+
+import (
+	"testing"
+
+	"loggia/gallery"
+)
+
+func hardware(text string) string {
+	return "<VirtualHardwareSection>" + text + "</VirtualHardwareSection>"
+}
+
+func envelope(system string) []byte {
+	return []byte(`<?xml version="1.0" encoding="ISO-8859-1"?><Envelope><VirtualSystem>` + system + "</VirtualSystem></Envelope>")
+}
+
+const vmx = "<System><vssd:VirtualSystemType>vmx-19</vssd:VirtualSystemType></System>"
+
+var machines = []struct {
+	system string
+	want   gallery.Machine
+}{
+	{`<OperatingSystemSection ovf:id="1" vmw:osType="winNetStandardGuest"/>`, gallery.Machine{OSType: "Windows"}},
+	{`<OperatingSystemSection ovf:id="103"/>`, gallery.Machine{OSType: "Windows"}},
+	{`<OperatingSystemSection><vbox:OSType>Windows11_64</vbox:OSType></OperatingSystemSection>`, gallery.Machine{OSType: "Windows"}},
+	{`<OperatingSystemSection><Description>Wind River Linux</Description></OperatingSystemSection>`, gallery.Machine{OSType: "Linux"}},
+	{`<OperatingSystemSection vmw:osType="darwin20_64Guest"/>`, gallery.Machine{}},
+	{`<OperatingSystemSection vmw:osType="arm-ubuntu-64"/>` + hardware(vmx), gallery.Machine{OSType: "Linux", Generation: "V2", Architecture: "Arm64"}},
+	{hardware(vmx), gallery.Machine{Generation: "V1"}},
+	{hardware(vmx + `<vmw:Config vmw:key="firmware" vmw:value="efi"/>`), gallery.Machine{Generation: "V2"}},
+	{hardware(`<vmw:ExtraConfig vmw:key="firmware" vmw:value="bios"/>`), gallery.Machine{Generation: "V1"}},
+	{`<vbox:Machine><Hardware><Firmware type="EFI64"/></Hardware></vbox:Machine>`, gallery.Machine{Generation: "V2"}},
+	{hardware(vmx) + "<", gallery.Machine{}},
+}
+
+func TestParseDescriptor(t *testing.T) {
+	for _, tc := range machines {
+		if got := ParseDescriptor(envelope(tc.system)); got != tc.want {
+			t.Errorf("%s: %+v", tc.system, got)
+		}
+	}
+}
+
+func FuzzParseDescriptor(f *testing.F) {
+	for _, tc := range machines {
+		f.Add(envelope(tc.system))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		if err := ParseDescriptor(text).Validate(); err != nil {
+			t.Error(err)
+		}
+	})
+}
