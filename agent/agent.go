@@ -14,6 +14,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -62,6 +63,7 @@ type Image struct {
 	// Definition is stored in the journal, so that Options.Retired can open the driver after the image was removed.
 	Definition string
 	Keep       int            // versions to keep, including the current one; 0 keeps all
+	Mode       fs.FileMode    // of downloaded files; by default, an encrypted version is private
 	Trust      signing.Policy // without keys, no signature is required
 	// Check must accept an installed version before it becomes current. It must return when ctx ends. Optional.
 	Check  func(context.Context, driver.Release) error

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,7 +29,8 @@ type Download struct {
 	Disk           v1.Disk
 	Path           string
 	Format         diskformat.Output
-	Seed           Seed // zero if the host has no copy of the image
+	Mode           fs.FileMode // as in Image
+	Seed           Seed        // zero if the host has no copy of the image
 	Budget         *budget.Budget
 	Urgent         bool // it goes before other downloads under a bandwidth limit
 }
@@ -103,6 +105,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 			Disk:    g.version.Disks[i],
 			Path:    file.Path,
 			Format:  w.Driver.Staging().Output(),
+			Mode:    w.Mode,
 			Seed:    seed,
 			Budget:  w.budgetFor(g),
 			Urgent:  g.urgent,

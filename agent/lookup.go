@@ -212,6 +212,7 @@ func (w *worker) describe(ctx context.Context, g goal) (r driver.Release, err er
 		UEFI:         strings.EqualFold(image.HyperVGeneration, "V2"),
 		SecureBoot:   trusted,
 		TPM:          trusted,
+		Encrypted:    v.HasEncryptedDisks(),
 	}
 	for _, d := range v.Disks {
 		r.Disks = append(r.Disks, driver.Disk{LUN: d.LUN, Size: d.Size})

@@ -111,6 +111,7 @@ type Release struct {
 	Architecture    string // x64 or Arm64
 	UEFI            bool   // generation V2
 	SecureBoot, TPM bool   // the definition's security type requires them
+	Encrypted       bool   // in the cluster; its files are private, unless the operator has chosen a mode
 	Disks           []Disk // the OS disk first
 }
 

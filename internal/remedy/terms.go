@@ -17,6 +17,7 @@ const (
 	FromDescriptor    Term = "--from-descriptor"
 	Location          Term = "--location"
 	Member            Term = "--member"
+	Mode              Term = "--mode"
 	NoDefaults        Term = "--no-defaults"
 	Output            Term = "--output"
 	Priority          Term = "--priority"

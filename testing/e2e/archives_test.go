@@ -63,18 +63,20 @@ func TestArchivesAndPipes(t *testing.T) {
 	pulls(page, "g/i/4.0.0")
 
 	for _, test := range []struct{ name, flags, format, warning string }{
-		{"x.qcow2", "", "raw", "despite its name"},
-		{"x.qcow2", "--format auto", "qcow2", ""},
+		{"x.qcow2", "--format raw", "raw", ""},
+		{"x.qcow2", "", "qcow2", ""},
+		{"x.img", "", "raw", ""},
+		{"x.img", "--format qcow2", "qcow2", ""},
 		{"x.vhdx", "--format auto", "vhdx", ""},
-		{"x.VMDK", "--format auto", "vmdk", ""},
-		{"x.vhd", "--format vhd", "vhd", "--round-up"},
+		{"x.VMDK", "", "vmdk", ""},
+		{"x.vhd", "", "vhd", "--round-up"},
 	} {
 		out := filepath.Join(dir, test.name)
 		r := s.run(t, append([]string{"pull", "g/i/1.0.0", "-o", out}, strings.Fields(test.flags)...)...)
 		if r.code != 0 || !strings.Contains(r.err, test.warning) || strings.Contains(r.err, "warning") != (test.warning != "") {
 			t.Errorf("%s: exit %d, want warning %q\n%s", r.name(), r.code, test.warning, r.err)
 		}
-		if test.format != "raw" {
+		if test.name == "x.img" && test.format != "raw" {
 			s.fails(t, 2, []string{"would become raw"}, "pull", "g/i/1.0.0", "-o", out, "--seed", out)
 		}
 		s.ok(t, "verify", out, "g/i/1.0.0", "--format", test.format)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -94,6 +95,14 @@ type Options struct {
 	// Repack, if set, converts the complete raw disk at the path from into another file, which then replaces Out. It
 	// must stop promptly when ctx ends. It cannot be combined with Layout.
 	Repack func(ctx context.Context, from string, to *os.File) error
+	// Mode, if set, is the mode of Out. Otherwise a file keeps the mode of the one that it replaces, and the umask applies
+	// to a new one.
+	Mode fs.FileMode
+	// Private gives only the owner access to Out, unless Mode is set. The pull fails on a file system that cannot do that.
+	Private bool
+	// CheckReplace, if set, is called when the disk is complete, and can refuse to replace the file Out. The next pull
+	// then resumes.
+	CheckReplace func() error
 	// NoSync skips syncing the output file, so Out may be incomplete after a power failure or a disk error. A block
 	// device is always synced, because the kernel flushes it on close anyway and would not report errors then.
 	NoSync   bool
@@ -252,6 +261,9 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if p.o.Repack != nil && p.out.name == "" {
 		return fmt.Errorf("output %s: %w", p.o.Out, errInPlace)
 	}
+	if err := p.out.chooseMode(p.o.Mode, p.o.Private); err != nil {
+		return err
+	}
 
 	if err := p.fill(ctx, cancel, stream); err != nil {
 		return err
@@ -260,10 +272,15 @@ func (p *puller) run(ctx context.Context) (err error) {
 		p.o.SeedDone()
 	}
 
-	if p.o.Repack == nil {
+	if p.o.Repack != nil {
+		if err := p.out.repack(parent, p.o.Repack); err != nil {
+			return err
+		}
+	}
+	if p.o.CheckReplace == nil || p.out.name == "" {
 		return nil
 	}
-	return p.out.repack(parent, p.o.Repack)
+	return p.o.CheckReplace()
 }
 
 // fill writes the disk's contents to the output. stream must be positioned after the manifest's root, and cancel aborts it.

@@ -91,6 +91,11 @@ func (d *libvirt) Plan(ctx context.Context, r driver.Release) (driver.Object, er
 }
 
 func (d *libvirt) Install(ctx context.Context, o driver.Object, r driver.Release) error {
+	if r.Encrypted {
+		if err := d.giveToQEMU(ctx, r.Disks); err != nil {
+			return err
+		}
+	}
 	if err := d.files.Install(ctx, o, r); err != nil {
 		return err
 	}

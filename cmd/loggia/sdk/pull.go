@@ -3,6 +3,7 @@ package sdk
 import (
 	"cmp"
 	"context"
+	"io/fs"
 	"os"
 
 	"loggia/api/signing"
@@ -26,8 +27,11 @@ type PullOptions struct {
 
 	Compress bool // compress the clusters of a qcow2
 	RoundUp  bool // pad a VHD with zeros to a whole number of MiB, as Azure requires
-	Force    bool // write to a device that a VM or another program is using, or create a regular file in /dev
+	Force    bool // overwrite a file or device that a VM or another program is using, or create a regular file in /dev
 	NoSync   bool // skip fsync; a power failure soon afterwards can silently corrupt the file
+
+	// Mode is the mode of the file. By default, only the owner has access to an encrypted version.
+	Mode fs.FileMode
 
 	SeedMember string // the name of the disk in a Seed archive that holds several
 	SeedAsIs   bool   // do not unpack Seed, and accept it even if it does not look like a complete disk
@@ -59,15 +63,15 @@ func (c *Client) Pull(ctx context.Context, name, file string, o PullOptions) (v 
 				Compress: o.Compress,
 				RoundUp:  o.RoundUp,
 				Force:    o.Force,
+				Mode:     o.Mode,
 			},
 			NoSync:    o.NoSync,
 			Seed:      o.Seed,
 			SeedInput: imagefile.Input{Member: o.SeedMember, AsIs: o.SeedAsIs},
 			Deltas:    pull.DeltasAuto,
 		},
-		Region:       o.Region,
-		Trust:        trust.Options{KeyFiles: o.VerifyKeys, Policy: signing.Policy{SignedAs: o.SignedAs}},
-		FormatChosen: true,
+		Region: o.Region,
+		Trust:  trust.Options{KeyFiles: o.VerifyKeys, Policy: signing.Policy{SignedAs: o.SignedAs}},
 	}
 	if o.Progress != nil {
 		r.Progress = func(p pull.Progress) {
@@ -78,7 +82,7 @@ func (c *Client) Pull(ctx context.Context, name, file string, o PullOptions) (v 
 		return v, err
 	}
 	log := c.log(pullTerms)
-	if err := r.Prepare(log); err != nil {
+	if err := r.Prepare(); err != nil {
 		return v, err
 	}
 	v, _, err = r.Pull(ctx, log, c.api)

@@ -259,14 +259,15 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 		{pull("advice.raw", sdk.PullOptions{Seed: "two.tar", SeedMember: "a.raw"}), nil, ""},
 		{pull("advice.raw", sdk.PullOptions{Compress: true}), sdk.ErrUsage, `requires PullOptions.Format "qcow2"`},
 		{pull("advice.raw", sdk.PullOptions{SignedAs: "g/i"}), sdk.ErrUsage, "needs PullOptions.VerifyKeys"},
-		{pull("advice.ova", sdk.PullOptions{}), nil, ""},
+		{pull("advice.ova", sdk.PullOptions{}), sdk.ErrUsage, `PullOptions.Format "raw"`},
+		{pull("advice.raw", sdk.PullOptions{Mode: 0o4}), sdk.ErrUsage, "PullOptions.Mode 0004"},
 		{connect(t, sdk.Options{Subscription: "none"}).Wait(ctx, "advice/os/1.0.0"), sdk.ErrNotFound, "check Options.Subscription"},
 	} {
 		if text := fmt.Sprint(step.got); !errors.Is(step.got, step.kind) || !strings.Contains(text, step.advice) || strings.Contains(text, "--") {
 			t.Errorf("step %d: got %v, want %v with %q", i, step.got, step.kind, step.advice)
 		}
 	}
-	if !strings.Contains(log.String(), `warning: PullOptions.Format "auto"`) || strings.Contains(log.String(), "--") {
+	if strings.Contains(log.String(), "--") {
 		t.Errorf("the log has flags:\n%s", &log)
 	}
 }
@@ -277,14 +278,16 @@ func TestUsersTextArrivesUnchanged(t *testing.T) {
 	ctx, c := t.Context(), connect(t, sdk.Options{Log: &log})
 	_, err := c.Publish(ctx, "debian.raw", "text/os/1.0.0", sdk.PublishOptions{})
 	check(err)
-	_, err = c.Pull(ctx, "text/os/1.0.0", text+".ova", sdk.PullOptions{})
+	_, err = c.Pull(ctx, "text/os/1.0.0", text, sdk.PullOptions{})
 	check(err)
+	_, misnamed := c.Pull(ctx, "text/os/1.0.0", text+".ova", sdk.PullOptions{})
 	_, err = c.API().RevokeVersion(ctx, "text", "os", "1.0.0", text)
 	check(err)
 	_, pulled := c.Pull(ctx, "text/os/1.0.0", "out", sdk.PullOptions{})
 	_, published := c.Publish(ctx, "debian.raw", "text/os/1.0.0", sdk.PublishOptions{})
 	for got, want := range map[string]string{
-		log.String():          text + ".ova will be a raw disk",
+		log.String():          text + ": ",
+		fmt.Sprint(misnamed):  text + ".ova: Loggia does not write",
 		fmt.Sprint(pulled):    text,
 		fmt.Sprint(published): text + "; publish a fixed build under a new number, or call Client.API().UndoRevocation",
 	} {

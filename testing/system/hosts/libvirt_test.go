@@ -189,6 +189,21 @@ func TestLibvirt(t *testing.T) {
 	runScenario(t, startLibvirt(t))
 }
 
+func TestLibvirtStartsAVMOnAPrivateVolume(t *testing.T) {
+	t.Parallel()
+	c, h := startCluster(t), startLibvirt(t)
+	c.loggia(t, "encryption-set", "create", "keys")
+	c.release(t, "db", "1.0.0", "--encryption-set", "keys")
+	c.addAgent(t, "db", h.setup(t)).converge(t)
+
+	info, err := os.Stat(h.volume("db", "1.0.0"))
+	must(t, err)
+	if owner := info.Sys().(*syscall.Stat_t).Uid; info.Mode() != 0o600 || owner != 64055 {
+		t.Errorf("the volume has the mode %v and the owner %d", info.Mode(), owner)
+	}
+	h.use(t, "db", "1.0.0").check(t)
+}
+
 // A rollback only replaces the pointer file, so the scenario has no kill point in it. Here, every listing is one.
 func TestLibvirtKilledDuringRollback(t *testing.T) {
 	t.Parallel()

@@ -23,6 +23,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/connection"
+	"loggia/cmd/loggia/workflow/imagefile"
 	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/hostfs"
@@ -53,6 +54,7 @@ type imageConfig struct {
 	VerifyKey *string           `yaml:"verify_key"`
 	SignedAs  string            `yaml:"signed_as"`
 	Keep      *int              `yaml:"keep"`
+	Mode      string            `yaml:"mode"`
 	Window    *string           `yaml:"window"`
 	Check     []string          `yaml:"check"`
 	Env       map[string]string `yaml:"env"`
@@ -243,6 +245,11 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 		image.Keep = *c.Keep
 		if image.Keep < 1 {
 			return image, pos.At("keep").Errorf("must be at least 1, which is the current version; omit it to keep all versions")
+		}
+	}
+	if c.Mode != "" || hasKey(pos, "mode") {
+		if image.Mode, err = imagefile.ParseMode(c.Mode); err != nil {
+			return image, pos.At("mode").Errorf("%.40q: %v", c.Mode, err)
 		}
 	}
 

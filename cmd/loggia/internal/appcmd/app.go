@@ -138,6 +138,7 @@ type appOptions struct {
 	config string
 	app    v1.App
 	osType string
+	files  imagefile.Input
 }
 
 func appPublish(env *cli.Env) *cobra.Command {
@@ -166,6 +167,7 @@ for replication. A missing gallery or application is created. Run the same comma
 	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&o.Exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.BoolVar(&o.Fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
+	input.AddForceReadFlag(cmd, &o.files)
 	_ = cmd.MarkFlagRequired("install")
 	_ = cmd.MarkFlagRequired("remove")
 
@@ -194,7 +196,9 @@ func publishApp(env *cli.Env, cmd *cobra.Command, cl *client.Client, file string
 		blobs = append(blobs, publish.Source{LUN: gallery.LUNConfig, Path: o.config})
 	}
 	for _, blob := range blobs {
-		imagefile.WarnIfWritten(env.UI, blob.Path)
+		if err := o.files.CheckNotWritten(blob.Path); err != nil {
+			return err
+		}
 		if blob.Disk, err = localimage.OpenBlob(blob.Path); err != nil {
 			return err
 		}
@@ -222,7 +226,7 @@ func appPull(env *cli.Env) *cobra.Command {
 	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
 	_ = cmd.MarkFlagRequired("output")
 	as := imagefile.Output{Format: string(diskformat.OutputRaw)}
-	input.AddForceFlag(cmd, &as)
+	input.AddOutputFlags(cmd, env.UI, &as)
 	var verify trust.Options
 	input.AddTrustFlags(cmd, &verify)
 

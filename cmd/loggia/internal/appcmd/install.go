@@ -334,6 +334,7 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 			Root:    root,
 			Out:     path,
 			TempDir: filepath.Dir(path),
+			Private: v.HasEncryptedDisks(),
 			Progress: func(p pull.Progress) {
 				board.Set(progress.Bar{Name: f.Name, Done: p.Done(), Total: p.Total}.WithRate(started))
 			},

@@ -91,6 +91,9 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 	}
 
 	if out == imagefile.Stdio {
+		if export.Encrypted {
+			ui.ProtectOutput()
+		}
 		out, err = "standard output", write(ui.Out)
 	} else {
 		err = bundling.WriteFile(out, export.Encrypted, write)

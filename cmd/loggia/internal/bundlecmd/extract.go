@@ -44,7 +44,7 @@ func extractCommand(ui *output.Printer) *cobra.Command {
 		Long: `Verify a bundle and write one of its disks to a sparse file, a block device or standard output. Use - to
 read standard input. A bundle with a base needs --seed: an unmodified copy of the base's disk, in any format.`,
 		Example: `  loggia bundle extract debian.bundle -o disk.raw --verify-key pub.pem
-  loggia bundle extract update.bundle -o new.qcow2 --format qcow2 --seed old.qcow2`,
+  loggia bundle extract update.bundle -o new.qcow2 --seed old.qcow2`,
 	}
 
 	f := cmd.Flags()
@@ -55,14 +55,11 @@ read standard input. A bundle with a base needs --seed: an unmodified copy of th
 	f.StringVar(&o.seedFlags.Member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&o.seedFlags.AsIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	f.BoolVar(&o.noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
-	input.AddFormatFlags(cmd, &o.as)
+	input.AddFormatFlags(cmd, ui, &o.as)
 	input.AddTrustFlags(cmd, &o.verify)
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cmp.Or(o.check(args[0]), o.verify.Load()); err != nil {
-			return err
-		}
-		if err := o.as.Resolve(o.out, cmd.Flags().Changed("format"), ui); err != nil {
 			return err
 		}
 		return extract(cmd.Context(), ui, args[0], o)
@@ -103,6 +100,9 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 		return err
 	}
 	defer closeBundle()
+	if err := o.as.Resolve(o.out, b.App != nil); err != nil {
+		return err
+	}
 
 	if err := verifyBundle(ui, b, o.verify, b.Source()); err != nil {
 		return err
@@ -146,7 +146,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 			},
 		}
 		opts.SeedDone = closeSeed
-		o.as.Apply(&opts, v1.Version{Published: b.Published}, d.Root)
+		o.as.Apply(&opts, v1.Version{Published: b.Published, Encrypted: b.Encrypted}, d.Root)
 
 		p, err := download.Run(ctx, ui.Out, disk, opts)
 		bars.Close()

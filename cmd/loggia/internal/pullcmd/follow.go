@@ -70,6 +70,9 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, t
 	flags followFlags, report func(v1.Version, pull.Progress, error) error) error {
 	n, as := target.Name, target.Format
 	format := fmt.Sprintf("%s compress=%t round-up=%t", as.Format, as.Compress, as.RoundUp)
+	if as.Mode != 0 {
+		format += " " + as.Mode.String()
+	}
 	if target.Trust.Enabled() {
 		format += " signed" // a file from a run without keys is pulled again
 	}
@@ -93,6 +96,9 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, t
 			return report(v, done, err)
 		},
 		Fatal: func(err error) bool {
+			if imagefile.IsInUse(err) { // the file is replaced once it is free
+				return false
+			}
 			closedOutput := errors.As(err, new(*fs.PathError)) && errors.Is(err, syscall.EPIPE) // the reader of --json has ended
 			return closedOutput || exit.Code(err) == exit.Usage || exit.Code(err) == exit.Denied || errors.Is(err, signing.ErrUntrusted)
 		},

@@ -27,7 +27,8 @@ func Pull(env *cli.Env) *cobra.Command {
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
 output itself. On XFS and btrfs, the output shares those blocks with a seed on the same file system.
-Run the same command again to resume an interrupted pull. A device that is in use is refused.
+Run the same command again to resume an interrupted pull. A file or device that is in use is refused.
+The extension of the output chooses its format.
 
 Data comes directly from the region's object store if it is reachable over HTTPS, otherwise through the
 node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`,
@@ -43,7 +44,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.BoolVar(&asJSON, "json", false, "also print the summary on standard output, as one line of JSON")
 	f.StringVar(&r.SeedInput.Member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&r.SeedInput.AsIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
-	input.AddFormatFlags(cmd, &r.Format)
+	input.AddFormatFlags(cmd, env.UI, &r.Format)
 	follow.add(cmd)
 	input.AddTrustFlags(cmd, &r.Trust)
 	f.StringVar(&env.Conn.Zone, "zone", "", "prefer replicas in this zone, if it has a healthy one (LOGGIA_ZONE)")
@@ -66,8 +67,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		r.Name = n
 		r.Direct = direct
 		r.Stdout = env.UI.Out
-		r.FormatChosen = f.Changed("format")
-		if err := r.Prepare(env.UI); err != nil {
+		if err := r.Prepare(); err != nil {
 			return err
 		}
 		if err := follow.check(cmd, n[2], r.Out); err != nil {

@@ -51,7 +51,7 @@ func pullCommand(ui *output.Printer) *cobra.Command {
 VERSION may be latest or a channel, as the first store's region resolved them. A disk without an entry is
 named by its root. Each chunk comes from a store that has it intact. If none has, the exit code is 9.`,
 		Example: `  loggia rescue pull golden/debian/stable --store /srv/west --store /srv/east -o disk.raw
-  loggia rescue pull golden/debian/1.2.0 --config loggia.yaml -o disk.qcow2 --format qcow2 --verify-key pub.pem`,
+  loggia rescue pull golden/debian/1.2.0 --config loggia.yaml -o disk.qcow2 --verify-key pub.pem`,
 	}
 
 	f := cmd.Flags()
@@ -64,14 +64,11 @@ named by its root. Each chunk comes from a store that has it intact. If none has
 		"resolve latest or a channel even if the definition is in doubt, or has encrypted versions that cannot be read")
 	f.BoolVar(&o.noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
 	o.stores.add(cmd)
-	input.AddFormatFlags(cmd, &o.as)
+	input.AddFormatFlags(cmd, ui, &o.as)
 	input.AddTrustFlags(cmd, &o.verify)
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cmp.Or(o.check(args[0]), o.verify.Load()); err != nil {
-			return err
-		}
-		if err := o.as.Resolve(o.out, cmd.Flags().Changed("format"), ui); err != nil {
 			return err
 		}
 		return o.run(cmd.Context(), ui, args[0])
@@ -118,6 +115,9 @@ func (o *pullOptions) run(ctx context.Context, ui *output.Printer, name string) 
 	defer r.Close()
 	c, err := o.choose(ctx, ui, r, name)
 	if err != nil {
+		return err
+	}
+	if err := o.as.Resolve(o.out, c.version != nil && c.version.IsApp()); err != nil {
 		return err
 	}
 	if err := o.admit(ctx, ui, r, c); err != nil {
@@ -214,7 +214,7 @@ func (o *pullOptions) write(ctx context.Context, ui *output.Printer, r *rescue.R
 	}
 
 	what := "root " + c.disk.Root.Short()
-	var described v1.Version
+	described := v1.Version{Encrypted: c.disk.Domain.Encrypted()}
 	if c.version != nil {
 		what = fmt.Sprintf("disk %s of %s", rescue.Label(c.disk.LUN), c.version.Name)
 		described.Published = c.version.Created

@@ -87,7 +87,7 @@ func checkExportable(ctx context.Context, cl *client.Client, o CreateOptions) er
 	if o.Base != nil && o.Base.ID == v.ID {
 		return clierr.Usagef("--base: %s is the version itself; name a version that the receiver already has", nameOf(v))
 	}
-	if isEncrypted(v) && !o.AllowPlaintext {
+	if v.HasEncryptedDisks() && !o.AllowPlaintext {
 		return &gallery.Error{
 			Kind:     gallery.ErrNotAllowed,
 			Resource: nameOf(v),

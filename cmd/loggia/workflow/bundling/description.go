@@ -213,7 +213,7 @@ func describe(v v1.Version, image v1.Image) (Description, error) {
 	d := Description{
 		Name:       nameOf(v),
 		Published:  v.Published,
-		Encrypted:  isEncrypted(v),
+		Encrypted:  v.HasEncryptedDisks(),
 		Definition: describeDefinition(image),
 		Settings:   Settings{EndOfLife: v.EndOfLife, Tags: v.Tags},
 	}
@@ -246,8 +246,4 @@ func nameOf(v v1.Version) string {
 		v.Gallery = strings.ToLower(v.Gallery)
 	}
 	return signing.Name{Gallery: v.Gallery, Image: v.Image}.SignedImage() + "/" + v.Name
-}
-
-func isEncrypted(v v1.Version) bool {
-	return v.Encrypted || v.EncryptionSet != "" || slices.ContainsFunc(v.Disks, func(d v1.Disk) bool { return d.Encrypted })
 }

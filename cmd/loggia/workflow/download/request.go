@@ -2,6 +2,7 @@ package download
 
 import (
 	"context"
+	"strings"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
@@ -18,20 +19,17 @@ type Request struct {
 	Name   []string // gallery, image, and a version number, latest or a channel
 	Region string   // in which latest or a channel is resolved; "" for the connected node's
 	Trust  trust.Options
-
-	// FormatChosen says that Format is the user's choice and not a default, so that it needs no warning.
-	FormatChosen bool
 }
 
 // Prepare checks the request and its output, settles the format and reads the keys. It must precede Pull.
-func (r *Request) Prepare(log progress.Log) error {
+func (r *Request) Prepare() error {
 	if r.Out == "" {
 		return clierr.Usagef("the name of the output file is empty")
 	}
 	if r.Seed == "" && !r.SeedInput.IsDefault() {
 		return clierr.Usagef("%s and %s apply to %s, which is not set", remedy.Member, remedy.AsIs, remedy.Seed)
 	}
-	if err := r.Format.Resolve(r.Out, r.FormatChosen, log); err != nil {
+	if err := r.Format.Resolve(r.Out, strings.HasPrefix(r.Name[1], "@")); err != nil {
 		return err
 	}
 	return r.Trust.Load()

@@ -22,6 +22,9 @@ import (
 
 // CheckOutput rejects an output that a pull cannot write, or should not write, such as a device that is in use.
 func (o *Output) CheckOutput(out string) error {
+	if err := o.checkMode(out); err != nil {
+		return err
+	}
 	if out == Stdio || !IsDevice(out) {
 		return CheckReplaceable(out, o.Force)
 	}
@@ -98,10 +101,7 @@ func (o *Output) Prepare(ctx context.Context, log progress.Log, out string, disk
 		return err
 	}
 	if !IsDevice(out) {
-		if writers := diskuse.Probe(out).Writers(); len(writers) > 0 {
-			log.Warnf("%s is %s. The new file takes its name, so whatever is still written to the old one is lost", out, writers)
-		}
-		return nil
+		return o.checkFileUnused(out)
 	}
 
 	device, err := openBlockDevice(out)
@@ -211,15 +211,4 @@ func (h *headWriter) Write(p []byte) (int, error) {
 		return n, io.ErrShortWrite
 	}
 	return n, nil
-}
-
-// WarnIfWritten warns if something may change a source while it is read, or may not have written all its data yet.
-func WarnIfWritten(log progress.Log, path string) {
-	if path == Stdio {
-		return
-	}
-	if writers := diskuse.Probe(path).Writers(); len(writers) > 0 {
-		log.Warnf("%s is %s, so it may be inconsistent or lack recent writes. Stop or unmount that first, or use a snapshot",
-			path, writers)
-	}
 }

@@ -1,6 +1,8 @@
 package imagefile
 
 import (
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,8 +11,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	v1 "loggia/api/v1"
+	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/internal/progress"
+	"loggia/transfer/pull"
 )
 
 func TestMissingDeviceIsRefused(t *testing.T) {
@@ -64,27 +69,37 @@ func TestFileOfARunningVM(t *testing.T) {
 		t.Errorf("backup GPT at %d and %d", kept, overwritten)
 	}
 
-	for _, tc := range []struct {
-		locked   int64 // bytes from offset 100: QEMU locks 1 to read, and 2 to write
-		warnings int
-	}{{1, 0}, {2, 2}} {
-		if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK, Start: 100, Len: tc.locked}); err != nil {
+	var started pull.Options // before the VM
+	started.Out = f.Name()
+	new(Output).Apply(&started, v1.Version{}, digest.Digest{})
+	if err := started.CheckReplace(); err != nil {
+		t.Fatal(err)
+	}
+
+	ui := progress.Writer{Out: io.Discard}
+	for _, locked := range []int64{1, 2} { // bytes from offset 100: QEMU locks 1 to read, and 2 to write
+		if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK, Start: 100, Len: locked}); err != nil {
 			t.Fatal(err)
 		}
-		var said strings.Builder
-		ui := progress.Writer{Out: &said}
-		if err := new(Output).Prepare(t.Context(), ui, f.Name(), nil, digest.Digest{}, 512); err != nil {
-			t.Error(err)
+		if err := started.CheckReplace(); !IsInUse(err) {
+			t.Errorf("a pull ends with %v", err)
 		}
-		source, sourceErr := Open(t.Context(), ui, f.Name(), Input{AsIs: true}, "os")
-		seed, seedErr := OpenSeed(t.Context(), ui, f.Name(), Input{AsIs: true}, "os")
-		if sourceErr != nil || seedErr != nil {
-			t.Fatal(sourceErr, seedErr)
+		for _, force := range []bool{false, true} {
+			err := (&Output{Force: force}).Prepare(t.Context(), ui, f.Name(), nil, digest.Digest{}, 512)
+			if errors.Is(err, clierr.ErrUsage) == force {
+				t.Errorf("overwriting, with %d locked bytes and force %t: %v", locked, force, err)
+			}
+			source, err := Open(t.Context(), ui, f.Name(), Input{AsIs: true, Force: force}, "os")
+			if (err != nil) != (locked == 2 && !force) {
+				t.Errorf("reading, with %d locked bytes and force %t: %v", locked, force, err)
+			} else if err == nil {
+				source.Close()
+			}
 		}
-		source.Close()
+		seed, err := OpenSeed(t.Context(), ui, f.Name(), Input{AsIs: true}, "os")
+		if err != nil {
+			t.Fatal(err)
+		}
 		seed.Close()
-		if strings.Count(said.String(), "QEMU") != tc.warnings {
-			t.Errorf("with %d locked bytes: %q", tc.locked, said.String())
-		}
 	}
 }

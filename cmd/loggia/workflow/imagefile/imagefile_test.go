@@ -1,13 +1,11 @@
 package imagefile
 
 import (
-	"io"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"loggia/internal/progress"
 )
 
 func TestChecksumFlag(t *testing.T) {
@@ -45,13 +43,6 @@ func TestChecksumFlag(t *testing.T) {
 	}
 }
 
-func TestFormatAutoNamesAnUnwritableExtension(t *testing.T) {
-	o := Output{Format: formatAuto}
-	if err := o.Resolve("vm.vdi", true, progress.Writer{Out: io.Discard}); err == nil || !strings.Contains(err.Error(), "does not write .vdi") {
-		t.Errorf("got %v", err)
-	}
-}
-
 // Temporary files cannot be created next to a device.
 func TestTempDirFor(t *testing.T) {
 	dir := t.TempDir()
@@ -62,13 +53,30 @@ func TestTempDirFor(t *testing.T) {
 	}
 }
 
-func TestAutoWarnsOfAnExtensionThatItDoesNotWrite(t *testing.T) {
-	for name, want := range map[string]bool{"vm.OVA": true, "vm.qcow2.xz": true, "vm.qcow2": false, "vm.raw": false, "vm.img": false,
-		"vm-1.0.0": false, "vm": false, Stdio: false} {
-		var warnings strings.Builder
-		o := Output{Format: formatAuto}
-		if err := o.Resolve(name, true, progress.Writer{Out: &warnings}); err != nil || warnings.Len() > 0 != want {
-			t.Errorf("%s: %v, %q", name, err, warnings.String())
+func TestExtensionChoosesTheFormat(t *testing.T) {
+	const refused = ""
+	for name, want := range map[string]string{
+		"vm.qcow2": "qcow2", "vm.VHD": "vhd", "vm.vhdx": "vhdx", "vm.vmdk": "vmdk",
+		"vm.raw": "raw", "vm.img": "raw", "vm.iso": "raw", "vm-1.0.0": "raw", "vm.new": "raw", "vm": "raw", Stdio: "raw",
+		"vm.vdi": refused, "vm.OVA": refused, "vm.qed": refused, "vm.qcow2.xz": refused, "vm.tar": refused,
+	} {
+		disk, named, app := Output{Format: formatAuto}, Output{Format: "raw"}, Output{Format: formatAuto}
+		if err := disk.Resolve(name, false); (err != nil) != (want == refused) || err == nil && disk.Format != want {
+			t.Errorf("%s: got %s and %v, want %q", name, disk.Format, err, want)
+		}
+		if err := errors.Join(named.Resolve(name, false), app.Resolve(name, true)); err != nil || named.Format+app.Format != "rawraw" {
+			t.Errorf("%s: got %s for --format raw and %s for a package: %v", name, named.Format, app.Format, err)
 		}
 	}
+}
+
+func FuzzParseMode(f *testing.F) {
+	for _, text := range []string{"0640", "600", "0", "4755", "u+r", ""} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if mode, err := ParseMode(text); err == nil && (mode > 0o777 || mode < 0o400) {
+			t.Errorf("%q is %o", text, mode)
+		}
+	})
 }

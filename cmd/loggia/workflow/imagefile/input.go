@@ -32,15 +32,14 @@ type Input struct {
 	Format, Member string
 	Checksum       Checksum
 	AsIs           bool
+	Force          bool // read a disk that is open for writing
 	// Progress, if set, gets the bytes that have been read while a file is verified or unpacked. A total of 0 is unknown.
 	Progress func(done, total int64)
-
-	isSeed bool // the image is a seed; it may be in use, since a pull verifies every byte taken from it
 }
 
 // IsDefault reports whether nothing is said about how the image is read.
 func (in Input) IsDefault() bool {
-	return in.Format == "" && in.Member == "" && in.Checksum == "" && !in.AsIs
+	return in.Format == "" && in.Member == "" && in.Checksum == "" && !in.AsIs && !in.Force
 }
 
 // Open opens one disk of a local image. The argument which selects the disk, as in localimage.Select.
@@ -58,7 +57,7 @@ func Open(ctx context.Context, log progress.Log, path string, in Input, which st
 
 // OpenSeed is Open for an older image whose data a pull reuses.
 func OpenSeed(ctx context.Context, log progress.Log, path string, in Input, which string) (localimage.Disk, error) {
-	in.isSeed = true
+	in.Force = true                     // a pull verifies every byte that it takes from a seed
 	in.AsIs = in.AsIs || IsDevice(path) // it may hold anything, such as a stale partition table
 	return Open(ctx, log, path, in, which)
 }
@@ -76,8 +75,8 @@ func OpenDisks(ctx context.Context, log progress.Log, path string, in Input) ([]
 	if err != nil {
 		return nil, err
 	}
-	if !in.isSeed {
-		WarnIfWritten(log, path)
+	if err := in.CheckNotWritten(path); err != nil {
+		return nil, err
 	}
 
 	var b *progress.Board // only if there is something to show
@@ -107,8 +106,11 @@ func OpenDisks(ctx context.Context, log progress.Log, path string, in Input) ([]
 		log.Warnf("%s: %s", path, warning)
 	}
 	for i, guard := range disks[0].Image.Guards {
-		if isExtent := i > 0; isExtent && !in.isSeed {
-			WarnIfWritten(log, guard.Path())
+		if isExtent := i > 0; !isExtent {
+			continue
+		}
+		if err := in.CheckNotWritten(guard.Path()); err != nil {
+			return nil, errors.Join(err, disks[0].Image.Close())
 		}
 	}
 	return disks, nil

@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -26,16 +25,20 @@ const (
 
 var OutputFormats = []string{"raw", "qcow2", "vhd", "vhd-dynamic", "vhdx", "vmdk", formatAuto}
 
-// rawExtension matches the file extensions that suit a raw disk. These include no extension, and the digits at the end
-// of a name such as debian-1.2.
-var rawExtension = regexp.MustCompile(`^(img|bin|dd|iso|\d*)$`)
+// unwritableExtensions name the disk formats, archives and compressions that Loggia does not write.
+var unwritableExtensions = strings.Fields(`vdi qcow qcow3 qed cow hdd hds dmg asif cloop vpc vhds vhdpmem avhd avhdx e01 ffu simg
+	ova ovf box vma xva wim esd tar tgz txz tbz tbz2 tzst zip 7z rar cpio cab gz gzip xz zst zstd bz2 lz4 lz lzo lzma`)
 
-// Output selects the format in which a disk is written.
+// Output selects the format and the mode in which a disk is written.
 type Output struct {
 	Format   string
 	Compress bool
 	RoundUp  bool
-	Force    bool
+	Force    bool        // overwrite a disk that is in use
+	Mode     fs.FileMode // of the file; by default, an encrypted version is private
+	// ProtectStdout, if set, is called before an encrypted version is written to standard output.
+	ProtectStdout func()
+
 	implicit bool // the format is raw only because nothing named another
 }
 
@@ -43,24 +46,22 @@ func (o *Output) Is(formats ...diskformat.Output) bool {
 	return slices.Contains(formats, diskformat.Output(o.Format))
 }
 
-// Resolve checks the options and the output, and replaces "auto". given says whether the user chose the format.
-func (o *Output) Resolve(out string, given bool, log progress.Log) error {
+// Resolve checks the options and the output, and replaces "auto" with the format that the extension names. isPackage
+// says that the content is a file of an application, which may have any name.
+func (o *Output) Resolve(out string, isPackage bool) error {
 	extension := strings.TrimPrefix(strings.ToLower(filepath.Ext(out)), ".")
-	named := diskformat.Format(extension).Readable()
-	o.implicit = !given
 	switch {
-	case o.Format == formatAuto && named && !slices.Contains(OutputFormats, extension):
-		return clierr.Usagef("%s: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk",
-			remedy.ChooseFormat.With("auto"), extension)
-	case o.Format == formatAuto && named:
+	case o.Format != formatAuto:
+	case isPackage:
+		o.Format = string(diskformat.OutputRaw)
+	case slices.Contains(unwritableExtensions, extension):
+		return clierr.Usagef("%s %s: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk, "+
+			"or %s for a raw disk under this name", remedy.Output, out, extension, remedy.ChooseFormat.With("raw"))
+	case diskformat.Format(extension).Readable():
 		o.Format = extension
-	case o.Format == formatAuto:
+	default:
 		o.Format = string(diskformat.OutputRaw)
 		o.implicit = true
-		if !rawExtension.MatchString(extension) && !IsDevice(out) {
-			log.Warnf("%s: Loggia does not write .%s files, so %s will be a raw disk; "+
-				"use .raw, .qcow2, .vhd, .vhdx or .vmdk", remedy.ChooseFormat.With("auto"), extension, out)
-		}
 	}
 
 	switch {
@@ -73,9 +74,6 @@ func (o *Output) Resolve(out string, given bool, log progress.Log) error {
 			remedy.RoundUp, remedy.ChooseFormat.With("vhd"), o.Format)
 	case IsDevice(out) && !o.Is(diskformat.OutputRaw):
 		return clierr.Usagef("%s %s: must be raw for the device %s", remedy.Format, o.Format, out)
-	case !given && named && extension != o.Format:
-		log.Warnf("%s will be a raw disk despite its name; use %s to follow the extension",
-			out, remedy.ChooseFormat.With("auto"))
 	}
 	return o.CheckOutput(out)
 }
@@ -107,8 +105,16 @@ func (o *Output) warnAboutSize(size int64, log progress.Log) {
 	}
 }
 
-// Apply sets the output format of a pull.
+// Apply sets the format and the mode of a pull's output, and checks again at its end that the old file is not in use.
 func (o *Output) Apply(opts *pull.Options, v v1.Version, root digest.Digest) {
+	if out := opts.Out; out != Stdio {
+		opts.Mode = o.Mode
+		opts.Private = v.HasEncryptedDisks()
+		opts.CheckReplace = func() error { return o.checkFileUnused(out) }
+	} else if v.HasEncryptedDisks() && o.ProtectStdout != nil {
+		o.ProtectStdout()
+	}
+
 	layout := func(size int64) (diskformat.Layout, error) {
 		return diskformat.NewLayout(diskformat.Output(o.Format), size, [16]byte(root[:16]), v.Published)
 	}

@@ -24,8 +24,9 @@ func TestConflictingOutputOptionsAreRefused(t *testing.T) {
 		{Output{Format: "vhd", Compress: true}, file, "--compress: requires --format qcow2, not vhd"},
 		{Output{Format: formatAuto, RoundUp: true}, file + ".vhdx", "--round-up: requires --format vhd or vhd-dynamic, not vhdx"},
 		{Output{Format: "qcow2"}, os.DevNull, "must be raw for the device"},
+		{Output{Format: "raw", Mode: 0o644}, Stdio, "--mode: applies only to a file"},
 	} {
-		if err := tc.flags.Resolve(tc.out, true, progress.Writer{Out: io.Discard}); err == nil || !strings.Contains(err.Error(), tc.want) {
+		if err := tc.flags.Resolve(tc.out, false); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%+v: got %v, want %q", tc.flags, err, tc.want)
 		}
 	}

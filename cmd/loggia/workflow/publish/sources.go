@@ -56,7 +56,7 @@ func OpenSources(ctx context.Context, log progress.Log, file string, in imagefil
 			err = clierr.Usagef("%s: LUN %d is taken by a disk of %s; use %d or higher",
 				remedy.DataDisk, s.LUN, file, len(disks)-1)
 		} else {
-			data := imagefile.Input{Format: in.Format, AsIs: in.AsIs}
+			data := imagefile.Input{Format: in.Format, AsIs: in.AsIs, Force: in.Force}
 			s.Disk, err = imagefile.Open(ctx, log, s.Path, observed(data, s.LUN, s.Path), "")
 		}
 		if err != nil {
