@@ -85,6 +85,10 @@ type Image struct {
 
 	Defaults          ImageDefaults `cbor:"51,keyasint,omitzero" since:"11"`
 	RequireEncryption bool          `cbor:"52,keyasint,omitempty" since:"11"` // of new and restored versions
+
+	// Provisional means that nobody has chosen OSType, HyperVGeneration and Architecture. The first imported OS disk
+	// replaces them with those of its Machine, unless the definition has other disks by then.
+	Provisional bool `cbor:"60,keyasint,omitempty" since:"20"`
 }
 
 // Fold returns the identifier in lowercase, for keys and comparisons.

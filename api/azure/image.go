@@ -118,6 +118,7 @@ func applyImage(i *gallery.Image, tree schema.Tree) error {
 		SKU:       text(p, "identifier.sku"),
 	}
 	i.HyperVGeneration, i.Architecture = text(p, "hyperVGeneration"), text(p, "architecture")
+	i.Provisional = false // an ARM client would see a change as drift
 	i.AllowUpdate = flag(p, "allowUpdateImage")
 	i.Features = nil
 	for _, f := range objects(p, "features") {

@@ -95,6 +95,7 @@ func toImage(i gallery.Image) v1.Image {
 		Created:          i.Created,
 		Updated:          i.Updated,
 		ETag:             etag(i.ETag),
+		Provisional:      i.Provisional,
 	}
 	if !i.EndOfLife.IsZero() {
 		out.EndOfLife = &i.EndOfLife
@@ -113,6 +114,7 @@ func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.HyperVGeneration = cmp.Or(generation(in.HyperVGeneration), i.HyperVGeneration)
 	i.Architecture = cmp.Or(architecture(in.Architecture), i.Architecture)
 	i.EndOfLife = time.Time{}
+	i.Provisional = in.Provisional && i.ETag == 0
 
 	patch := v1.ImagePatch{
 		Description:          &in.Description,
@@ -152,6 +154,9 @@ func patchImage(i *gallery.Image, p v1.ImagePatch) error {
 	assign(&i.Identifier.SKU, p.SKU)
 	assignChoice(&i.HyperVGeneration, p.HyperVGeneration, generation)
 	assignChoice(&i.Architecture, p.Architecture, architecture)
+	if p.OSType != nil || p.HyperVGeneration != nil || p.Architecture != nil {
+		i.Provisional = false
+	}
 	patchProperties(i, p)
 	return patchDefaults(i, p)
 }

@@ -27,6 +27,10 @@ type Image struct {
 	Updated          time.Time         `json:"updated,omitzero"`
 	ETag             string            `json:"etag,omitempty"`
 
+	// Provisional lets the first imported OS disk replace osType, hyperVGeneration and architecture with those that it
+	// needs. Only the PUT that creates a definition can set it, and any later PUT ends it.
+	Provisional bool `json:"provisional,omitempty"`
+
 	// A PUT that omits any of these keeps its stored value.
 	DefaultRegions       []TargetRegion `json:"defaultRegions,omitempty"`       // of a new version that names none
 	DefaultEncryptionSet *string        `json:"defaultEncryptionSet,omitempty"` // ARM id; for a new version that names none

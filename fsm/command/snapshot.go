@@ -90,6 +90,8 @@ type VersionImported struct {
 	Upload gallery.UploadID   `cbor:"3,keyasint"`
 
 	BIOSOnly bool `cbor:"4,keyasint,omitempty" since:"13"` // as in gallery.ImageVersion
+
+	Machine gallery.Machine `cbor:"5,keyasint,omitzero" since:"20"` // for a provisional definition
 }
 
 // VersionImportFailed marks an import of a version as failed. It fails with ErrStaleClaim if the import is not running.
@@ -159,6 +161,8 @@ type VersionImportedDisks struct {
 	Uploads []gallery.UploadID `cbor:"3,keyasint"` // the OS disk, then the data disks from LUN 0
 
 	BIOSOnly bool `cbor:"4,keyasint,omitempty" since:"13"` // as in gallery.ImageVersion
+
+	Machine gallery.Machine `cbor:"5,keyasint,omitzero" since:"20"` // for a provisional definition
 }
 
 func (*VersionImportedDisks) Kind() Kind { return KindVersionImportedDisks }

@@ -10,6 +10,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // Images lists the image or application definitions of a gallery.
@@ -40,6 +41,9 @@ func (s *Galleries) UpdateImage(ctx context.Context, ref gallery.ImageRef, w res
 			}
 			if err := s.checkDefaultSet(ctx, i, old); err != nil {
 				return nil, err
+			}
+			if c := v.Cluster(); c != nil && c.Version < feature.ProvisionalImages {
+				i.Provisional = false
 			}
 			var home gallery.RegionName
 			if g := v.Gallery(ref.GalleryRef); g != nil && v.Region(g.Location) != nil {

@@ -26,10 +26,12 @@ func TestBootTestCommand(t *testing.T) {
 	u.ok(t, "apply", "-f", file("gallery.yaml", []byte(`galleries: {g: {images: {
   bios: {osType: Windows, generation: V1}, secure: {features: {SecurityType: TrustedLaunch}}}}}`)))
 	for name, disk := range map[string]string{"bios": sound, "secure": sound, "blank": blank, "hole": hole, "last": lastByte} {
-		r := u.run(t, "publish", disk, "g/"+name+"/1.0.0", "--data-disk", "3="+blank)
-		if r.code != 0 || strings.Contains(r.err, "all zeros") != (disk == blank || disk == hole) {
-			t.Errorf("%s: %+v", name, r)
+		args := []string{"publish", disk, "g/" + name + "/1.0.0", "--data-disk", "3=" + blank}
+		if disk == blank || disk == hole {
+			u.fails(t, 2, []string{"all zeros", "--as-is"}, args...)
+			args = append(args, "--as-is")
 		}
+		u.ok(t, args...)
 	}
 
 	host := u.with("LOGGIA_FILE="+sound, "LOGGIA_FORMAT=raw", "LOGGIA_UEFI=false", "LOGGIA_LUNS=3", "LOGGIA_FILE_3="+blank)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestBIOSOnlyDiskWarnsInAV2Definition(t *testing.T) {
+func TestNewDefinitionFitsABIOSOnlyDisk(t *testing.T) {
 	t.Parallel()
 	file, disk := filepath.Join(t.TempDir(), "mbr.raw"), make([]byte, 1<<20)
 	copy(disk[446:], "\x80\x00\x00\x00\x83\x00\x00\x00\x01\x00\x00\x00\x01") // a Linux partition of one sector
@@ -26,10 +26,14 @@ func TestBIOSOnlyDiskWarnsInAV2Definition(t *testing.T) {
 		args  []string
 		warns bool
 	}{
-		{[]string{"publish", file, "g/published/1.0.0"}, true},
-		{[]string{"import", url, "g/imported/1.0.0"}, true},
-		{[]string{"mirror", "create", "g/mirrored", "--url", url}, true},
-		{[]string{"mirror", "show", "g/mirrored"}, true},
+		{[]string{"publish", file, "g/published/1.0.0"}, false},
+		{[]string{"import", url, "g/imported/1.0.0"}, false},
+		{[]string{"mirror", "create", "g/mirrored", "--url", url}, false},
+		{[]string{"image", "create", "g/uefi"}, false},
+		{[]string{"mirror", "create", "g/uefi", "--url", url}, true},
+		{[]string{"mirror", "show", "g/uefi"}, true},
+		{[]string{"publish", file, "g/uefi/1.0.0"}, true},
+		{[]string{"import", url, "g/uefi/2.0.0"}, true},
 		{[]string{"image", "create", "g/bios", "--os-type", "Linux", "--generation", "V1"}, false},
 		{[]string{"publish", file, "g/bios/1.0.0"}, false},
 		{[]string{"import", url, "g/bios/2.0.0"}, false},
@@ -38,13 +42,28 @@ func TestBIOSOnlyDiskWarnsInAV2Definition(t *testing.T) {
 			t.Errorf("%v: %+v", step.args, r)
 		}
 	}
+	for name, generation := range map[string]string{"published": "V1", "imported": "V1", "mirrored": "V1", "uefi": "V2"} {
+		s.says(t, "image show g/"+name+" -o json", 0, `"hyperVGeneration": "`+generation+`"`)
+	}
+	s.says(t, "upload "+file+" --name bios -o json", 0, `"V1"`)
+
+	// A failed import does not decide the generation.
+	blank := writeIn(t, filepath.Dir(file), "blank.raw", string(make([]byte, 1<<20)))
+	for _, command := range []string{"publish " + blank + " g/blank/1.0.0", "upload --name blank " + blank} {
+		s.says(t, command, 2, "all zeros", "--as-is")
+	}
+	s.says(t, "image show g/blank", 3)
+	s.says(t, "import "+web.URL+"/blank.raw g/blank/1.0.0", 2, "all zeros", "--as-is")
+	s.says(t, "import "+url+" g/blank/1.0.0", 0)
+	s.says(t, "image show g/blank -o json", 0, `"hyperVGeneration": "V1"`)
+	s.says(t, "import "+web.URL+"/blank.raw g/blank/2.0.0 --as-is", 0)
 }
 
 func TestOVADescriptorAndDefinition(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "vm.ova")
-	const descriptor = `<Envelope><References><File id="f" href="disk.raw"/></References>
+	const descriptor = `<Envelope><References><File id="f" href="disk.raw"/><File id="cd" href="setup.iso"/></References>
 <DiskSection><Disk diskId="d" fileRef="f"/></DiskSection><VirtualSystem><OperatingSystemSection vmw:osType="windows9_64Guest"/>
 <VirtualHardwareSection><vmw:Config vmw:key="firmware" vmw:value="bios"/></VirtualHardwareSection></VirtualSystem></Envelope>`
 	if err := os.WriteFile(file, tarOf(t, "vm.ovf", descriptor, "disk.raw", strings.Repeat("\x00\x81", 1<<19)), 0o600); err != nil {
@@ -56,7 +75,10 @@ func TestOVADescriptorAndDefinition(t *testing.T) {
 	const warning = "declares Windows, V1 (BIOS)"
 	for verb, source := range map[string]string{"publish": file, "import": web.URL + "/vm.ova"} {
 		command := verb + " " + source + " g/" + verb
-		s.says(t, command+"/1.0.0 --member disk.raw", 0, "Linux, Generalized, V2", warning)
+		s.says(t, command+"-fitting/1.0.0", 0, `left out the file "setup.iso"`)
+		s.says(t, "image show g/"+verb+"-fitting -o json", 0, `"osType": "Windows"`, `"hyperVGeneration": "V1"`)
+		s.ok(t, "image", "create", "g/"+verb)
+		s.says(t, command+"/1.0.0 --member disk.raw", 0, warning)
 		s.says(t, command+"/2.0.0 --from-descriptor", 0, warning)
 		r := s.run(t, strings.Fields(command+"-windows/1.0.0 --from-descriptor")...)
 		if r.code != 0 || !strings.Contains(r.err, "Windows, Generalized, V1") || strings.Contains(r.err, "declares") {

@@ -70,7 +70,7 @@ func TestReleasingABrokenImage(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	image(t, filepath.Join(dir, "debian-1.raw"), 4, 1)
-	writeIn(t, dir, "debian-2.raw", string(make([]byte, 4<<20)))
+	writeIn(t, dir, "debian-2.raw", string(append(make([]byte, 4<<20-1), 1)))
 	rollOutBrokenImage(t, startPipeline(t, dir, fakeqemu.Install(t)+":"+os.Getenv("PATH")), "the firmware found nothing to boot")
 }
 

@@ -33,6 +33,7 @@ var leftOutOfBoth = map[string]string{
 		"ImageVersion.Safety.AllowDeletionOfReplicatedLocations ImageVersion.ExcludedByDrain",
 	"they grant access or delete versions": "Gallery.Sharing Image.Retention",
 	"they say where the disks came from":   "ImageVersion.Sources ImageVersion.Imports ImageVersion.BIOSOnly ImageVersion.ImportedFile",
+	"it ends with the first imported disk": "Image.Provisional",
 	// TestRescue checks the custom actions in these bodies.
 	"only ARM has them, and Loggia does not act on them": "Gallery.Wire Gallery.SoftDelete.GraceDays Image.Wire ImageVersion.Wire " +
 		"ImageVersion.App.EnableHealthCheck",

@@ -30,12 +30,13 @@ type PublishOptions struct {
 
 	// Definition has the attributes that the image definition must have. A missing definition is created with them.
 	Definition Definition
-	// FromDescriptor creates a missing definition with the attributes that an OVA declares, where Definition has none.
+	// FromDescriptor fails unless the file is an OVA that declares the OS or firmware for a missing definition.
 	FromDescriptor bool
 
 	Format string // the format that the files must have: raw, qcow2, vhd, vhdx, vmdk or vdi; by default, any
 	Member string // the name of the disk in an archive that holds several
 	AsIs   bool   // do not unpack the files, and accept them even if they do not look like complete disks
+	Force  bool   // read files that a VM or another program has open for writing
 
 	// Bases are the versions whose data is not sent again. Nil lets the node choose, and an empty list means none.
 	Bases  []string
@@ -48,7 +49,7 @@ type PublishOptions struct {
 }
 
 // Definition holds the attributes of an image definition that cannot change. An empty one matches any existing
-// definition, and stands for the first value of its list in a new one.
+// definition. In a new one, it stands for what the image file needs, or else for the first value of its list.
 type Definition struct {
 	OSType           string // Linux or Windows
 	OSState          string // Generalized or Specialized
@@ -104,7 +105,7 @@ func (c *Client) publish(ctx context.Context, file, name string, o PublishOption
 		return v, err
 	}
 	defer publish.CloseSources(r.Sources)
-	if err := publisher.UseDescriptor(ctx, &r, r.Sources[0].Disk.Image.Descriptor, o.FromDescriptor, attributes); err != nil {
+	if err := publisher.UseOSDisk(ctx, &r, o.AsIs, o.FromDescriptor, attributes); err != nil {
 		return v, err
 	}
 
@@ -145,9 +146,6 @@ func (c *Client) publishRequest(ctx context.Context, name string, o PublishOptio
 		SHA256:       o.SHA256,
 		ReadBack:     true,
 	}
-	if o.Definition != (Definition{}) {
-		r.Definition = publish.Attributes(o.Definition).Over(publish.Machine{}.Definition())
-	}
 	if r.Version.TargetRegions, err = param.ParseRegions(o.Regions); err != nil {
 		return r, err
 	}
@@ -163,7 +161,7 @@ func (c *Client) publishRequest(ctx context.Context, name string, o PublishOptio
 }
 
 func (o PublishOptions) openSources(ctx context.Context, log progress.Log, file string) (_ []publish.Source, err error) {
-	in := imagefile.Input{Format: o.Format, Member: o.Member, AsIs: o.AsIs}
+	in := imagefile.Input{Format: o.Format, Member: o.Member, AsIs: o.AsIs, Force: o.Force}
 	if o.Checksum != "" {
 		if in.Checksum, err = imagefile.ParseChecksum(o.Checksum); err != nil {
 			return nil, clierr.Usagef("PublishOptions.Checksum: %w", err)

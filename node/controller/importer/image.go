@@ -78,6 +78,11 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	if err := j.checkSize(img.Disks[0].Size()); err != nil {
 		return nil, errors.Join(err, img.Close())
 	}
+	if j.osOf != nil && !o.AsIs {
+		if err := img.CheckNotBlank(ctx); err != nil {
+			return nil, errors.Join(err, img.Close())
+		}
+	}
 	return img, nil
 }
 

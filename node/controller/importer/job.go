@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,7 +52,12 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 
 	id := l.uploadOf(string(j.imp.ID) + identity)
 	j.uploads = []gallery.UploadID{id} // a changed source gets new uploads; the old ones expire
-	if row := l.o.State.View().Upload(id); row != nil && row.State == gallery.UploadCompleted {
+	var definition gallery.Image
+	if j.osOf != nil {
+		definition = *cmp.Or(l.o.State.View().Image(j.osOf.ImageRef), &definition)
+	}
+	row := l.o.State.View().Upload(id)
+	if row != nil && row.State == gallery.UploadCompleted && !definition.Provisional {
 		return nil
 	}
 
@@ -65,11 +71,11 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 	}
 
 	j.biosOnly = j.osOf != nil && image.BIOSOnly(img.Disks[0])
-	if j.biosOnly {
-		if d := l.o.State.View().Image(j.osOf.ImageRef); d != nil && d.HyperVGeneration == gallery.GenerationV2 {
-			l.o.Log.Warn("the disk is partitioned for a BIOS and has no EFI partition, but its definition boots with UEFI; "+
-				"use one from loggia image create --generation V1", "for", j.target)
-		}
+	if definition.Provisional {
+		j.machine = img.Machine()
+	} else if j.biosOnly && definition.HyperVGeneration == gallery.GenerationV2 {
+		l.o.Log.Warn("the disk is partitioned for a BIOS and has no EFI partition, but its definition boots with UEFI; "+
+			"use one from loggia image create --generation V1", "for", j.target)
 	}
 
 	j.uploads = nil
@@ -109,11 +115,12 @@ func (l *Loop) publishStaged(ctx context.Context, j *job) error {
 
 // completion is the report of a finished import.
 func (j *job) completion() command.Command {
+	described := j.biosOnly || j.machine != gallery.Machine{}
 	switch several := len(j.uploads) > 1; {
-	case j.biosOnly && several:
-		return &command.VersionImportedDisks{Ref: *j.osOf, Import: j.imp.ID, Uploads: j.uploads, BIOSOnly: true}
-	case j.biosOnly:
-		return &command.VersionImported{Ref: *j.osOf, Import: j.imp.ID, Upload: j.uploads[0], BIOSOnly: true}
+	case described && several:
+		return &command.VersionImportedDisks{Ref: *j.osOf, Import: j.imp.ID, Uploads: j.uploads, BIOSOnly: j.biosOnly, Machine: j.machine}
+	case described:
+		return &command.VersionImported{Ref: *j.osOf, Import: j.imp.ID, Upload: j.uploads[0], BIOSOnly: j.biosOnly, Machine: j.machine}
 	case several:
 		return j.completeDisks(j.uploads)
 	}

@@ -42,7 +42,7 @@ import (
 type bootTest struct {
 	ui                        *output.Printer
 	options                   boot.Options
-	machine                   publish.Machine // flags first; a source fills in what is still empty
+	machine                   gallery.Machine // flags first; a source fills in what is still empty
 	secureBootGiven           bool
 	image                     imagefile.Input
 	dataDisks                 []string
@@ -160,12 +160,8 @@ func (b *bootTest) parseFlags(cmd *cobra.Command) error {
 }
 
 // useDefaults fills in the machine settings that no flag or earlier call has set.
-func (b *bootTest) useDefaults(m publish.Machine, secureBoot bool) {
-	b.machine = publish.Machine{
-		OSType:       cmp.Or(b.machine.OSType, m.OSType),
-		Generation:   cmp.Or(b.machine.Generation, m.Generation),
-		Architecture: cmp.Or(b.machine.Architecture, m.Architecture),
-	}
+func (b *bootTest) useDefaults(m gallery.Machine, secureBoot bool) {
+	b.machine = b.machine.Or(m)
 	if secureBoot && !b.secureBootGiven {
 		b.options.Machine.SecureBoot = true
 	}
@@ -185,7 +181,7 @@ func (b *bootTest) testInstalled(ctx context.Context) error {
 	for lun := range strings.FieldsSeq(os.Getenv("LOGGIA_LUNS")) {
 		b.dataDisks = append(b.dataDisks, lun+"="+os.Getenv("LOGGIA_FILE_"+lun))
 	}
-	b.useDefaults(publish.Machine{
+	b.useDefaults(gallery.Machine{
 		OSType:       os.Getenv("LOGGIA_OS_TYPE"),
 		Architecture: os.Getenv("LOGGIA_ARCHITECTURE"),
 		Generation:   generation[os.Getenv("LOGGIA_UEFI")],
@@ -209,9 +205,9 @@ func (b *bootTest) testFile(ctx context.Context, name, file string) error {
 		}
 		b.options.Disks = append(b.options.Disks, boot.LocalDisk{Source: s.Disk})
 	}
-	b.useDefaults(publish.ParseDescriptor(sources[0].Disk.Image.Descriptor), false)
+	b.useDefaults(image.ParseDescriptor(sources[0].Disk.Image.Descriptor), false)
 	if image.BIOSOnly(sources[0].Disk) && b.machine.Architecture != gallery.ArchArm64 && !b.options.Machine.SecureBoot {
-		b.useDefaults(publish.Machine{Generation: gallery.GenerationV1}, false)
+		b.useDefaults(gallery.Machine{Generation: gallery.GenerationV1}, false)
 	}
 	result, err := b.boot(ctx, name)
 	for _, s := range sources {
@@ -225,7 +221,7 @@ func (b *bootTest) testFile(ctx context.Context, name, file string) error {
 
 func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string) error {
 	if len(b.dataDisks) > 0 || !b.image.IsDefault() {
-		return clierr.Usagef("%q is not a file; omit --data-disk, --format, --member, --checksum and --as-is", strings.Join(n, "/"))
+		return clierr.Usagef("%q is not a file; omit --data-disk, --format, --member, --checksum, --as-is and --force", strings.Join(n, "/"))
 	}
 	cache := lazy.Options{CacheDir: b.cacheDir, Log: journal.NewLogger("text", slog.LevelWarn, b.ui.Err)}
 	if err := parseCacheSize(&cache, b.cacheSize); err != nil {
@@ -250,7 +246,7 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 	if err != nil {
 		return err
 	}
-	b.useDefaults(publish.Machine{
+	b.useDefaults(gallery.Machine{
 		OSType:       definition.OSType,
 		Generation:   definition.HyperVGeneration,
 		Architecture: definition.Architecture,

@@ -23,6 +23,7 @@ import (
 	"loggia/cmd/loggia/workflow/replication"
 	"loggia/gallery"
 	"loggia/internal/clierr"
+	"loggia/transfer/image"
 )
 
 func Import(env *cli.Env) *cobra.Command {
@@ -81,13 +82,15 @@ downloads nothing.`,
 			AsIs:     o.image.AsIs,
 		}
 		publisher := publish.New(env.UI, cl)
+		request.Definition.Provisional = true
+		var descriptor []byte
 		if o.fromDescriptor {
-			descriptor, err := fetchDescriptor(cmd.Context(), from)
-			if err != nil {
+			if descriptor, err = fetchDescriptor(cmd.Context(), from); err != nil {
 				return cmp.Or(cmd.Context().Err(),
 					clierr.Usagef("--from-descriptor: %w; omit the flag, and choose the settings with loggia image create", err))
 			}
-			if err := o.useDescriptor(cmd.Context(), publisher, &request, descriptor); err != nil {
+			err = publisher.UseMachine(cmd.Context(), &request, image.ParseDescriptor(descriptor), descriptor, true, publish.Attributes{})
+			if err != nil {
 				return err
 			}
 		}
@@ -107,15 +110,28 @@ downloads nothing.`,
 		}
 		// The node reads first, since its policy may refuse the URL, and a URL may work only once.
 		if err == nil && !o.fromDescriptor && !from.AsIs && strings.EqualFold(path.Ext(u.Path), ".ova") {
-			descriptor, err := fetchDescriptor(cmd.Context(), from)
-			if err != nil {
-				env.UI.Warnf("%v; check the OS type and generation with loggia image show %s/%s", err, v.Gallery, v.Image)
+			descriptor = compareDescriptor(cmd.Context(), env, publisher, request, from)
+		}
+		if err == nil && from.Member == "" {
+			for _, warning := range image.Omissions(descriptor) {
+				env.UI.Warn(warning)
 			}
-			publisher.CheckDescriptor(cmd.Context(), request, publish.ParseDescriptor(descriptor))
 		}
 		return err
 	})
 	return cmd
+}
+
+// compareDescriptor returns the descriptor of an imported OVA, or nil. It warns if that differs from the definition.
+func compareDescriptor(ctx context.Context, env *cli.Env, p publish.Publisher, r publish.Request, from v1.Import) []byte {
+	descriptor, err := fetchDescriptor(ctx, from)
+	if err != nil {
+		env.UI.Warnf("%v; check the OS type and generation with loggia image show %s/%s", err, r.Version.Gallery, r.Version.Image)
+	}
+	if d, err := p.Client.Image(ctx, r.Version.Gallery, r.Version.Image); err == nil && !d.Provisional {
+		p.CheckDescriptor(ctx, r, image.ParseDescriptor(descriptor))
+	}
+	return descriptor
 }
 
 func fetchDescriptor(ctx context.Context, from v1.Import) ([]byte, error) {

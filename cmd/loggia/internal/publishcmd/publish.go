@@ -68,8 +68,9 @@ func Publish(env *cli.Env) *cobra.Command {
 		Short: "Publish a disk image as a version",
 		Args:  cobra.ExactArgs(2),
 		Long: `Publish a disk image as a version and wait until it is replicated. Only data that the base versions lack
-is sent. A missing gallery or image definition is created (Linux, Generalized, V2, x64); create it first
-for other settings. The image's defaults (loggia image update) apply where flags are absent.
+is sent. A missing gallery is created, and so is a missing image definition: as an OVA declares it, with the
+generation V1 for a BIOS disk, and otherwise as Linux, Generalized, V2, x64. Create it first for other
+settings. The image's defaults (loggia image update) apply where flags are absent.
 
 ` + imagefile.FormatsHelp + ` Use - to read standard input.
 An OVA with several disks becomes an OS disk and data disks.
@@ -101,7 +102,8 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 			return err
 		}
 		defer publish.CloseSources(request.Sources)
-		if err := o.useDescriptor(cmd.Context(), publish.New(env.UI, cl), &request, request.Sources[0].Disk.Image.Descriptor); err != nil {
+		err = publish.New(env.UI, cl).UseOSDisk(cmd.Context(), &request, o.image.AsIs, o.fromDescriptor, publish.Attributes{})
+		if err != nil {
 			return err
 		}
 		if !o.dryRun {
@@ -116,12 +118,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	return cmd
 }
 
-const fromDescriptorHelp = "create a missing image definition with the OS, firmware and architecture that an OVA declares"
-
-// useDescriptor applies --from-descriptor to a request, and warns if the descriptor differs from the definition.
-func (o *Options) useDescriptor(ctx context.Context, p publish.Publisher, r *publish.Request, descriptor []byte) error {
-	return p.UseDescriptor(ctx, r, descriptor, o.fromDescriptor, publish.Attributes{})
-}
+const fromDescriptorHelp = "fail unless the file is an OVA that declares the OS or firmware for a missing image definition"
 
 // NewRequest turns the flags into a publish request for the version n (gallery, image and version name). The caller
 // adds the sources. NewRequest also returns the replication goal that --wait selects.

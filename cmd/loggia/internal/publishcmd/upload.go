@@ -36,8 +36,8 @@ Run the same command again to resume an interrupted upload.`,
 	f := cmd.Flags()
 	f.StringVar(&s.Name, "name", "", "name of the snapshot")
 	f.StringVar(&s.Location, "location", "", "region (default: the connected node's region)")
-	f.StringVar(&s.OSType, "os-type", "Linux", "Linux or Windows")
-	f.StringVar(&s.Generation, "hyper-v-generation", "V2", "Hyper-V generation: V1 or V2")
+	f.StringVar(&s.OSType, "os-type", "", "Linux or Windows (default: what an OVA declares, or Linux)")
+	f.StringVar(&s.Generation, "hyper-v-generation", "", "Hyper-V generation: V1 or V2 (default: what the image needs, or V2)")
 	input.AddImageFlags(cmd, &flags)
 	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&fresh, "fresh", false, "start from scratch instead of resuming an interrupted upload")
@@ -59,12 +59,21 @@ func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file s
 		return err
 	}
 	defer disk.Close()
+	source := publish.Source{LUN: gallery.LUNOS, Path: file, Disk: disk}
+	machine, err := publish.MachineOf(ctx, source, flags.AsIs)
+	if err != nil {
+		return err
+	}
+	fitting := publish.DefinitionFor(machine)
+	s.OSType = cmp.Or(s.OSType, fitting.OSType)
+	s.Generation = cmp.Or(s.Generation, fitting.HyperVGeneration)
+
 	s.ResourceGroup = cmp.Or(env.Conn.Scope.ResourceGroup, gallery.DefaultGroup)
 	group, err := env.Conn.Scope.GroupID(ctx, cl)
 	if err != nil {
 		return err
 	}
-	made, err := publish.New(env.UI, cl).Snapshot(ctx, s, group, publish.Source{LUN: gallery.LUNOS, Path: file, Disk: disk}, fresh)
+	made, err := publish.New(env.UI, cl).Snapshot(ctx, s, group, source, fresh)
 	if err != nil {
 		return err
 	}

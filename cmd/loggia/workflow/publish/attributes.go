@@ -12,22 +12,44 @@ import (
 	"loggia/internal/clierr"
 	"loggia/internal/remedy"
 	"loggia/internal/textinput"
+	"loggia/transfer/image"
 )
 
-// UseDescriptor warns if an OVA's descriptor differs from the request's definition. With adopt, it first makes the
-// descriptor's settings those of a definition that the request creates, as far as chosen leaves them open.
-func (p Publisher) UseDescriptor(ctx context.Context, r *Request, descriptor []byte, adopt bool,
+// UseMachine makes a definition that the request creates fit a machine, as far as chosen leaves its settings open. It
+// warns if the OVA's descriptor differs from the definition. With required, the descriptor must declare something.
+func (p Publisher) UseMachine(ctx context.Context, r *Request, m gallery.Machine, descriptor []byte, required bool,
 	chosen Attributes) error {
-	machine := ParseDescriptor(descriptor)
-	if adopt {
-		if machine == (Machine{}) {
-			return clierr.Usagef("%s: the image must be an OVA that declares its OS or firmware; %s",
-				remedy.FromDescriptor, remedy.ChooseDefinition)
-		}
-		r.Definition = chosen.Over(machine.Definition())
+	declared := image.ParseDescriptor(descriptor)
+	if required && declared == (gallery.Machine{}) {
+		return clierr.Usagef("%s: the image must be an OVA that declares its OS or firmware; %s",
+			remedy.FromDescriptor, remedy.ChooseDefinition)
 	}
-	p.CheckDescriptor(ctx, *r, machine)
+	if strings.EqualFold(chosen.Architecture, gallery.ArchArm64) {
+		m.Generation = "" // it has no BIOS
+	}
+	r.Definition = chosen.Over(DefinitionFor(m))
+	p.CheckDescriptor(ctx, *r, declared)
 	return nil
+}
+
+// UseOSDisk is UseMachine for the local OS disk of a request. It first refuses a blank disk, unless asIs is set.
+func (p Publisher) UseOSDisk(ctx context.Context, r *Request, asIs, descriptorRequired bool, chosen Attributes) error {
+	source := r.Sources[0]
+	m, err := MachineOf(ctx, source, asIs)
+	if err != nil {
+		return err
+	}
+	return p.UseMachine(ctx, r, m, source.Disk.Image.Descriptor, descriptorRequired, chosen)
+}
+
+// MachineOf returns what a local OS disk reveals about its machine. It refuses a blank disk, unless asIs is set.
+func MachineOf(ctx context.Context, s Source, asIs bool) (gallery.Machine, error) {
+	if !asIs {
+		if err := s.Disk.Image.CheckNotBlank(ctx); err != nil {
+			return gallery.Machine{}, fmt.Errorf("%s: %w", s.Path, err)
+		}
+	}
+	return s.Disk.Image.Machine(), nil
 }
 
 // Attributes are the immutable settings of an image definition that decide how its versions boot. An empty one is open.
@@ -47,7 +69,7 @@ func (p Publisher) CheckAttributes(ctx context.Context, v v1.Version, want Attri
 	if want == (Attributes{}) {
 		return nil
 	}
-	if err := checkDefinition(Request{Version: v, Definition: want.Over(Machine{}.Definition())}.definition()); err != nil {
+	if err := checkDefinition(Request{Version: v, Definition: want.Over(DefinitionFor(gallery.Machine{}))}.definition()); err != nil {
 		return err
 	}
 	have, err := p.Client.Image(ctx, v.Gallery, v.Image)

@@ -2,90 +2,21 @@ package publish
 
 import (
 	"archive/tar"
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"strings"
 	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/remedy"
 )
 
-// Machine holds the settings of an image definition that an OVF descriptor declares. A field is empty if the descriptor
-// does not declare it.
-type Machine struct{ OSType, Generation, Architecture string }
-
-type ovfSetting struct {
-	Key   string `xml:"key,attr"`
-	Value string `xml:"value,attr"`
-}
-
-// ovfSystem is the part of a descriptor that names the guest and its firmware. The firmware is a vendor's extension.
-type ovfSystem struct {
-	OS struct {
-		ID          string `xml:"id,attr"`
-		VMware      string `xml:"osType,attr"`
-		VirtualBox  string `xml:"OSType"`
-		Description string
-	} `xml:"VirtualSystem>OperatingSystemSection"`
-	Type        string       `xml:"VirtualSystem>VirtualHardwareSection>System>VirtualSystemType"`
-	Config      []ovfSetting `xml:"VirtualSystem>VirtualHardwareSection>Config"`
-	ExtraConfig []ovfSetting `xml:"VirtualSystem>VirtualHardwareSection>ExtraConfig"`
-	Firmware    struct {
-		Type string `xml:"type,attr"`
-	} `xml:"VirtualSystem>Machine>Hardware>Firmware"`
-}
-
-var (
-	linuxGuest   = regexp.MustCompile(`linux|ubuntu|debian|rhel|red ?hat|centos|fedora|suse|sles|photon|coreos`)
-	windowsGuest = regexp.MustCompile(`\bwin|^(58|67|69|7[0-7]|103|105|11[1-7]) *$`) // a name, or only a CIM id
-	armGuest     = regexp.MustCompile(`\barm-|arm64`)
-)
-
-// ParseDescriptor reads an OVF descriptor. An invalid one declares nothing.
-func ParseDescriptor(text []byte) (m Machine) {
-	var s ovfSystem
-	decoder := xml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(text, []byte("?"))))
-	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // only ASCII matters
-	if decoder.Decode(&s) != nil {
-		return m
-	}
-
-	guest := strings.ToLower(strings.Join([]string{s.OS.ID, s.OS.VMware, s.OS.VirtualBox, s.OS.Description}, " "))
-	if linuxGuest.MatchString(guest) {
-		m.OSType = "Linux"
-	} else if windowsGuest.MatchString(guest) {
-		m.OSType = "Windows"
-	}
-
-	firmware := s.Firmware.Type
-	for _, setting := range append(s.ExtraConfig, s.Config...) {
-		if setting.Key == "firmware" {
-			firmware = setting.Value
-		}
-	}
-	switch firmware = strings.ToLower(firmware); {
-	case armGuest.MatchString(guest):
-		m.Generation = gallery.GenerationV2
-		m.Architecture = gallery.ArchArm64
-	case strings.Contains(firmware, "efi"):
-		m.Generation = gallery.GenerationV2
-	case firmware == "bios", strings.Contains(s.Type, "vmx-"), strings.Contains(s.Type, "virtualbox"): // BIOS is their default
-		m.Generation = gallery.GenerationV1
-	}
-	return m
-}
-
-// Definition returns the settings of a new definition, with the defaults for what is not declared.
-func (m Machine) Definition() v1.Image {
+// DefinitionFor returns the settings of a new definition for a machine, with the defaults for what is unknown.
+func DefinitionFor(m gallery.Machine) v1.Image {
 	return v1.Image{
 		OSType:           cmp.Or(m.OSType, "Linux"),
 		OSState:          "Generalized",
@@ -95,8 +26,8 @@ func (m Machine) Definition() v1.Image {
 }
 
 // CheckDescriptor warns if a machine differs from the request's definition, as it is stored or would be created.
-func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m Machine) {
-	if m == (Machine{}) || p.Warn == nil {
+func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m gallery.Machine) {
+	if m == (gallery.Machine{}) || p.Warn == nil {
 		return
 	}
 	d, err := p.Client.Image(ctx, r.Version.Gallery, r.Version.Image)
@@ -115,9 +46,9 @@ func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m Machine) {
 	if len(declared) > 0 {
 		firmware := strings.NewReplacer(gallery.GenerationV1, "V1 (BIOS)", gallery.GenerationV2, "V2 (UEFI)")
 		p.warnf("the OVA's descriptor declares %s, but the definition %s/%s is %s, which cannot change; "+
-			"use %s with an image that does not exist yet",
+			"use an image that does not exist yet",
 			firmware.Replace(strings.Join(declared, ", ")), d.Gallery, d.Name,
-			firmware.Replace(strings.Join(defined, ", ")), remedy.FromDescriptor)
+			firmware.Replace(strings.Join(defined, ", ")))
 	}
 }
 

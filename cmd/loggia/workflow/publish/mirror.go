@@ -8,9 +8,10 @@ import (
 	"loggia/internal/pgp"
 )
 
-// Mirror sets the mirror of an image. It creates a missing image and gallery as a publish would.
+// Mirror sets the mirror of an image. It creates a missing image and gallery as an import would.
 func (p Publisher) Mirror(ctx context.Context, galleryName, image string, s v1.MirrorSettings) (m v1.Mirror, err error) {
 	definition := Request{Version: v1.Version{Gallery: galleryName, Image: image}}.definition()
+	definition.Provisional = true
 	if err := checkDefinition(definition); err != nil {
 		return m, err
 	}

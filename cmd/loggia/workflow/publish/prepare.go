@@ -181,9 +181,15 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 	}
 
 	made, err := cl.PutImage(ctx, d, onlyNew)
+	if client.LacksField(err, "provisional") {
+		d.Provisional = false
+		made, err = cl.PutImage(ctx, d, onlyNew)
+	}
 	name := d.Gallery + "/" + d.Name
 	if strings.HasPrefix(d.Name, "@") {
 		report(err, fmt.Sprintf("created application %s (%s)", name, made.OSType))
+	} else if made.Provisional {
+		report(err, fmt.Sprintf("created image %s; its first disk decides its OS type, generation and architecture", name))
 	} else {
 		report(err, fmt.Sprintf("created image %s (%s, %s, %s, %s)", name, made.OSType, made.OSState,
 			made.HyperVGeneration, made.Architecture))

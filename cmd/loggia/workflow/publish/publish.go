@@ -116,7 +116,6 @@ func (o fromDisks) create(ctx context.Context, pl plan) (v1.Version, error) {
 		return pl.version, err
 	}
 	o.checkFirmware(ctx, o.request)
-	o.checkNotBlank(ctx, o.request)
 	v, err := o.uploadAndWrite(ctx, pl.version, pl.upload, o.request)
 	if err == nil {
 		o.forgetUploads(pl)

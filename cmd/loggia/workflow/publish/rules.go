@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -209,33 +208,6 @@ func (p Publisher) checkFirmware(ctx context.Context, r Request) {
 			p.warnIfUEFI(ctx, r.Version.Gallery, r.Version.Image, r.Version.Name)
 		}
 	}
-}
-
-// checkNotBlank warns if a local OS disk is all zeros, as after a failed build.
-func (p Publisher) checkNotBlank(ctx context.Context, r Request) {
-	for _, s := range r.Sources {
-		if s.LUN == gallery.LUNOS && s.Remote == nil && r.Version.App == nil && p.Warn != nil && allZeros(ctx, s.Disk) {
-			p.Warn(fmt.Sprintf("the OS disk %s is all zeros, so it cannot boot; check the build that made it", s.Path))
-		}
-	}
-}
-
-// allZeros skips holes and stops at the first other byte. It returns false if the disk cannot be read.
-func allZeros(ctx context.Context, disk diskformat.Disk) bool {
-	buffer := make([]byte, 256<<10)
-	for off := int64(0); off < disk.Size(); {
-		start, end, err := disk.NextData(off)
-		if err != nil {
-			return false
-		}
-		for off = end; start < end; start += int64(len(buffer)) {
-			part := buffer[:min(end-start, int64(len(buffer)))]
-			if n, _ := disk.ReadAt(part, start); ctx.Err() != nil || bytes.Count(part[:n], []byte{0}) < len(part) {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 // CheckImportedFirmware warns if the OS disk that a node has imported cannot boot with the firmware that its definition

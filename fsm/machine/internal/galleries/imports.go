@@ -33,6 +33,7 @@ func versionImported(e *apply.Entry, c *command.VersionImported) (*gallery.Image
 		Import:   c.Import,
 		Uploads:  []gallery.UploadID{c.Upload},
 		BIOSOnly: c.BIOSOnly,
+		Machine:  c.Machine,
 	})
 }
 
@@ -80,6 +81,11 @@ func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gal
 
 	if discardKnownBuild(e, v, &row) {
 		return v, nil
+	}
+	if v.Imports[i].LUN == gallery.LUNOS {
+		if err := settleDefinition(e, v, c.Machine); err != nil {
+			return nil, err
+		}
 	}
 	putVersion(e.Tx, &row)
 	return &row, nil
