@@ -17,6 +17,7 @@ func (h *recovered) failRollout(n int) {
 
 func TestAFailedRolloutAfterTheBackupIsAnExclusion(t *testing.T) {
 	afterRestore(t, func(t *testing.T, h *recovered) {
+		h.Do(&command.ClusterSetVersion{Version: command.CurrentVersion})
 		h.publish(1, 2)
 		h.set("stable", 1)
 		backup := h.backup()
@@ -33,12 +34,13 @@ func TestAFailedRolloutAfterTheBackupIsAnExclusion(t *testing.T) {
 
 func TestTheEndOfASkipIsNoSetting(t *testing.T) {
 	afterRestore(t, func(t *testing.T, h *recovered) {
+		h.Do(&command.ClusterSetVersion{Version: command.CurrentVersion})
 		h.publish(1, 2)
 		h.set("stable", 1)
 		h.failRollout(2)
 		backup := h.backup()
 		h.set("stable", 2)
 		h.restore(backup)
-		h.lists("channel:stable")
+		h.lists("channel:stable>2")
 	})
 }
