@@ -77,7 +77,8 @@ func TestRolloutCommands(t *testing.T) {
 	c.says(t, "wait g/i/stable --hosts --version 2.0.0", 6, "not 2.0.0")
 	awaitFiles(t, filepath.Join(dir, "shop", "images"), old)
 
-	c.says(t, begin+" --soak 1h --wait", 6, "halted")
+	c.says(t, begin, 5, "already at 1.0.0") // latest now skips 2.0.0
+	c.says(t, "rollout start g/i/stable 2.0.0 --waves ring=canary,100% --soak 1h --wait", 6, "halted")
 	if err := os.Remove(broken); err != nil {
 		t.Fatal(err)
 	}

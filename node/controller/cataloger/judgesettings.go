@@ -121,7 +121,7 @@ func (j *judge) alignRegions(later catalog.Version, own *catalog.Version) *catal
 		excluded := later.ExcludedIn(r.Name)
 		r.ExcludeFromLatest = nil
 		i, found := slices.BinarySearchFunc(own.Regions, r, byName)
-		if excluded != later.ExcludeFromLatest || found && own.Regions[i].ExcludeFromLatest != nil { // a list of regions removes no override
+		if excluded != later.ExcludeFromLatest || found && own.Regions[i].ExcludeFromLatest != nil { // a region keeps its override
 			r.ExcludeFromLatest = &excluded
 		}
 		if !j.wasRemoved(r.Name) {
