@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	v1 "loggia/api/v1"
+	"loggia/gallery"
 )
 
 func init() {
