@@ -23,7 +23,8 @@ func (s *core) creatorOf(ctx context.Context, v *state.View) (*gallery.Creator, 
 	current, err := s.o.Access.Creator(c, "login")
 	lost := func(group gallery.PrincipalID) bool { return !slices.Contains(current.Groups, group) }
 	if err != nil || slices.ContainsFunc(c.Groups, lost) {
-		return nil, errorf(gallery.ErrForbidden, "your credential was removed or your groups have changed since you logged in; log in again")
+		return nil, errorf(gallery.ErrForbidden,
+			"your credential was removed or your groups have changed since you logged in; log in again")
 	}
 	return c, nil
 }

@@ -40,14 +40,16 @@ func Token(env *cli.Env) *cobra.Command {
 				checkName(cmd.Context(), env.UI, cl, r.Principal)
 			}
 			if t.Principal == "" {
-				env.UI.Notef("note: %q is an operator token, which has all rights; --principal limits a token to one principal's roles", t.Name)
+				env.UI.Notef("note: %q is an operator token, which has all rights; "+
+					"--principal limits a token to one principal's roles", t.Name)
 			}
 			found, err := lookup.Token(cmd.Context(), cl, t.Name)
 			warnIfNameTaken(env.UI, "token", t.Name, t.ID, found, err)
 			return env.UI.PrintSecret(t, output.Table{Rows: [][]string{{t.Secret}}})
 		}),
 	}
-	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you; an operator token has all rights)")
+	create.Flags().StringVar(&r.Principal, "principal", "",
+		"principal that the token acts as (default: you; an operator token has all rights)")
 	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 30d (default: does not expire)")
 
 	cmd.AddCommand(create,

@@ -34,7 +34,8 @@ func nameNodeTokens(cmd *cobra.Command, ui *output.Printer, cl *client.Client, n
 		case !t.Ends:
 			warnOfSurvivor(ui, t)
 		case t.Obstacle == "":
-			ui.Notef("note: the removal ends operator token %q of node %s, and the URLs and join tokens that it has created", t.Name, t.Node)
+			ui.Notef("note: the removal ends operator token %q of node %s, and the URLs and join tokens that it has created",
+				t.Name, t.Node)
 		case dryRun: // otherwise the refusal says it
 			ui.Warnf("this will be refused: %s", t.Obstacle)
 		}
