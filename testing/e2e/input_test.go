@@ -200,7 +200,7 @@ func unusual(t *testing.T, c *cluster, dir, good string) {
 // changing modifies an image while it is being published. The version must not be created.
 func changing(t *testing.T, c *cluster, dir string) {
 	path := image(t, filepath.Join(dir, "changing.raw"), 40, seeded.Seed(t))
-	cmd := c.command("publish", path, "g/i/4.0.0")
+	cmd := c.command("publish", path, "g/i/4.0.0", "--force") // it may find the file open
 	log, err := os.Create(filepath.Join(dir, "changing.log"))
 	if err != nil {
 		t.Fatal(err)

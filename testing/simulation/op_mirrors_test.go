@@ -104,6 +104,16 @@ func (m mirror) expectBuilds(s *sim) {
 	if got := s.listVersions(m.gallery(), "os", s.nodeIn()); !slices.Equal(got, want) {
 		s.violate(broken, "the mirror's image has the versions %v, want %v", got, want)
 	}
+	if len(want) == 0 {
+		return
+	}
+	s.eventually(documented, m.owner.user, s.nodeIn(), "the mirror's definition is final", func(ctx context.Context, c *session) error {
+		image, err := c.Image(ctx, mirrorGallery, "os")
+		if err == nil && (image.Provisional || image.HyperVGeneration != "V2") {
+			return fmt.Errorf("it is %+v", image)
+		}
+		return err
+	})
 }
 
 func (s *sim) createMirror(first []byte) mirror {
@@ -117,7 +127,7 @@ func (s *sim) createMirror(first []byte) mirror {
 	s.must(m.owner.user, "create a gallery", arm(http.MethodPut, m.gallery().id(), galleriesAPI, object{"location": "a"}))
 	s.must(m.owner.user, "create an image", func(ctx context.Context, c *session) error {
 		_, err := c.PutImage(ctx, v1.Image{Gallery: mirrorGallery, Name: "os", OSType: "Linux", OSState: "Generalized",
-			HyperVGeneration: "V2", Architecture: "x64", Publisher: "p", Offer: "o", SKU: "s"}, client.Precondition{})
+			HyperVGeneration: "V2", Architecture: "x64", Publisher: "p", Offer: "o", SKU: "s", Provisional: true}, client.Precondition{})
 		return err
 	})
 	m.put(s)
