@@ -82,6 +82,10 @@ func orNone(s string) string {
 
 // blobs checks an application version's blobs: a package and an optional configuration.
 func (f *faults) blobs(v *ImageVersion) {
+	if len(v.Disks)+len(v.Imports) > 2 {
+		f.add(blobField(LUNPackage), "at most 2 files: the package and its configuration")
+		return
+	}
 	n := map[int]int{}
 	for i, d := range v.Disks {
 		f.unless(d.LUN == LUNPackage || d.LUN == LUNConfig, blobField(d.LUN),

@@ -59,11 +59,13 @@ func (f *Feed) Validate() error {
 	if err := CheckFeedName(f.Name); err != nil {
 		return err
 	}
+	if len(f.Images) > MaxFeedImages {
+		return invalid("images", "must have at most %d names; omit them to include all", MaxFeedImages)
+	}
 	var faults faults
 	faults.id("subscription", string(f.Gallery.Subscription))
 	_, err := ParseGalleryName(string(f.Gallery.Gallery))
 	faults.unless(err == nil, "gallery", ruleGallery)
-	faults.unless(len(f.Images) <= MaxFeedImages, "images", "must have at most %d names; omit them to include all", MaxFeedImages)
 	for _, image := range f.Images {
 		_, err := ParseImageName(string(image))
 		faults.unless(err == nil, "images", "%.100q "+ruleImage, image)

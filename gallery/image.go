@@ -167,15 +167,13 @@ func (f *faults) imageTexts(i *Image) {
 	f.text("properties.purchasePlan.name", i.PurchasePlan.Name, maxPlanMember)
 	f.text("properties.purchasePlan.publisher", i.PurchasePlan.Publisher, maxPlanMember)
 	f.text("properties.purchasePlan.product", i.PurchasePlan.Product, maxPlanMember)
-	f.unless(len(i.DisallowedTypes) <= maxDiskTypes, "properties.disallowed.diskTypes", "at most %d", maxDiskTypes)
-	for _, t := range i.DisallowedTypes {
+	for _, t := range withinLimit(f, "properties.disallowed.diskTypes", i.DisallowedTypes, maxDiskTypes) {
 		f.text("properties.disallowed.diskTypes", t, maxZone)
 	}
 }
 
 func (f *faults) features(list []Feature) {
-	f.unless(len(list) <= maxFeatures, "properties.features", "at most %d", maxFeatures)
-	for n, x := range list {
+	for n, x := range withinLimit(f, "properties.features", list, maxFeatures) {
 		field := fmt.Sprintf("properties.features[%d]", n)
 		f.unless(x.Name != "" && len(x.Name) <= maxFeature, field+".name", "must be 1 to %d bytes", maxFeature)
 		f.text(field+".name", x.Name, maxFeature)

@@ -56,8 +56,7 @@ func (i *Image) ValidateDefaults() error {
 	d := i.Defaults
 	f.unless(i.Ref.Kind == ArtifactImage || len(d.Regions) == 0 && d.EncryptionSet == nil && !i.RequireEncryption,
 		"defaults", "only image definitions can have defaults or require encryption")
-	f.unless(len(d.Regions) <= MaxTargetRegions, "defaultRegions", "at most %d", MaxTargetRegions)
-	for n, t := range d.Regions[:min(len(d.Regions), MaxTargetRegions)] {
+	for n, t := range withinLimit(&f, "defaultRegions", d.Regions, MaxTargetRegions) {
 		field := fmt.Sprintf("defaultRegions[%d]", n)
 		f.region(field+".name", t.Region)
 		f.unless(t.ReplicaCount >= 0 && t.ReplicaCount <= MaxReplicas, field+".regionalReplicaCount", "must be 1 to %d", MaxReplicas)

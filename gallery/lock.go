@@ -44,8 +44,7 @@ func (l *Lock) Validate() error {
 	f.unless(l.Level == LockCanNotDelete || l.Level == LockReadOnly, "properties.level",
 		"%.40q: must be CanNotDelete or ReadOnly", l.Level)
 	f.text("properties.notes", l.Notes, MaxLockNotes)
-	f.unless(len(l.Owners) <= maxLockOwners, "properties.owners", "at most %d owners", maxLockOwners)
-	for _, owner := range l.Owners {
+	for _, owner := range withinLimit(&f, "properties.owners", l.Owners, maxLockOwners) {
 		f.text("properties.owners", owner, 128)
 	}
 	return f.err()

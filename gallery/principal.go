@@ -131,8 +131,7 @@ func (p *Principal) Validate() error {
 		"only service principals can have secrets and keys")
 	f.external(p)
 	f.groups(p)
-	f.unless(len(p.Secrets) <= MaxSecrets, "secrets", "at most %d", MaxSecrets)
-	for i := range p.Secrets {
+	for i := range withinLimit(&f, "secrets", p.Secrets, MaxSecrets) {
 		f.secret(fmt.Sprintf("secrets[%d]", i), &p.Secrets[i])
 		f.unless(!slices.ContainsFunc(p.Secrets[:i], func(o Secret) bool { return o.ID == p.Secrets[i].ID }),
 			fmt.Sprintf("secrets[%d].id", i),
@@ -153,8 +152,7 @@ func (f *faults) external(p *Principal) {
 }
 
 func (f *faults) groups(p *Principal) {
-	f.unless(len(p.Groups) <= MaxGroups, "groups", "at most %d", MaxGroups)
-	for i, g := range p.Groups {
+	for i, g := range withinLimit(f, "groups", p.Groups, MaxGroups) {
 		at := fmt.Sprintf("groups[%d]", i)
 		f.id(at, string(g))
 		f.unless(g != p.ID, at, "a group cannot be a member of itself")
@@ -177,8 +175,7 @@ func (f *faults) secret(at string, s *Secret) {
 }
 
 func (f *faults) keys(keys []PublicKey) {
-	f.unless(len(keys) <= MaxPublicKeys, "keys", "at most %d", MaxPublicKeys)
-	for i, k := range keys {
+	for i, k := range withinLimit(f, "keys", keys, MaxPublicKeys) {
 		at := fmt.Sprintf("keys[%d]", i)
 		f.unless(k.ID != "" && len(k.ID) <= maxKeyID && utf8.ValidString(k.ID), at+".id", "must be 1 to %d bytes", maxKeyID)
 		f.unless(len(k.JWK) <= MaxJWK && json.Valid(k.JWK), at+".jwk", "JSON of at most %d bytes", MaxJWK)

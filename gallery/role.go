@@ -94,26 +94,23 @@ func (r *RoleDefinition) Validate() error {
 	f.unless(r.Name != "", "properties.roleName", "required")
 	f.text("properties.roleName", r.Name, MaxRoleName)
 	f.text("properties.description", r.Description, MaxDescription)
-	f.unless(len(r.Permissions) >= 1 && len(r.Permissions) <= MaxPermissions, "properties.permissions",
-		"must be 1 to %d", MaxPermissions)
-	for i, p := range r.Permissions {
+	f.unless(len(r.Permissions) >= 1, "properties.permissions", "must be 1 to %d", MaxPermissions)
+	for i, p := range withinLimit(&f, "properties.permissions", r.Permissions, MaxPermissions) {
 		at := fmt.Sprintf("properties.permissions[%d].", i)
 		f.actions(at+"actions", p.Actions)
 		f.actions(at+"notActions", p.NotActions)
 		f.actions(at+"dataActions", p.DataActions)
 		f.actions(at+"notDataActions", p.NotDataActions)
 	}
-	n := len(r.AssignableScopes)
-	f.unless(n >= 1 && n <= MaxAssignableScopes, "properties.assignableScopes", "must be 1 to %d", MaxAssignableScopes)
-	for i, s := range r.AssignableScopes {
+	f.unless(len(r.AssignableScopes) >= 1, "properties.assignableScopes", "must be 1 to %d", MaxAssignableScopes)
+	for i, s := range withinLimit(&f, "properties.assignableScopes", r.AssignableScopes, MaxAssignableScopes) {
 		f.scope(fmt.Sprintf("properties.assignableScopes[%d]", i), s)
 	}
 	return f.err()
 }
 
 func (f *faults) actions(at string, list []string) {
-	f.unless(len(list) <= MaxActions, at, "at most %d", MaxActions)
-	for i, a := range list {
+	for i, a := range withinLimit(f, at, list, MaxActions) {
 		f.unless(a != "", fmt.Sprintf("%s[%d]", at, i), "must not be empty")
 		f.text(fmt.Sprintf("%s[%d]", at, i), a, MaxAction)
 	}

@@ -38,6 +38,10 @@ func (f *faults) disks(disks []VersionDisk, imports []DiskImport) {
 	if len(disks)+len(imports) == 0 {
 		return
 	}
+	if len(disks)+len(imports) > MaxVersionDisks {
+		f.add("properties.storageProfile", "at most %d disks", MaxVersionDisks)
+		return
+	}
 	luns := map[int]int{}
 	for i, d := range disks {
 		field := f.lun(d.LUN)
@@ -80,8 +84,7 @@ func (f *faults) profile(p *PublishingProfile, replicas int) {
 	f.oneOf(at+"replicationMode", p.ReplicationMode, "", ReplicationFull, ReplicationShallow)
 	f.unless(p.ReplicationMode != ReplicationShallow || p.single(), at+"replicationMode",
 		"a Shallow version has one replica, in its own region")
-	f.unless(len(p.TargetRegions) <= MaxTargetRegions, at+"targetRegions", "at most %d", MaxTargetRegions)
-	for i, t := range p.TargetRegions {
+	for i, t := range withinLimit(f, at+"targetRegions", p.TargetRegions, MaxTargetRegions) {
 		field := fmt.Sprintf("%stargetRegions[%d]", at, i)
 		f.region(field+".name", t.Region)
 		f.unless(t.ReplicaCount >= 0 && t.ReplicaCount <= replicas, field+".regionalReplicaCount", "must be 1 to %d", replicas)

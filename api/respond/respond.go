@@ -73,7 +73,7 @@ func LogFailure(log *slog.Logger, r *http.Request, status int, err error) {
 }
 
 // Decode reads the JSON body into v. An unknown field gives an error that names it. So does an empty string in a field
-// whose default would grant more than an explicit value; see guardedFields.
+// whose default would grant more than an explicit value (see guardedFields), and a list beyond its limit.
 func Decode(w http.ResponseWriter, r *http.Request, v any) error {
 	var body io.Reader = http.MaxBytesReader(w, r.Body, maxBody)
 	guarded := guardedFields(v)
@@ -106,7 +106,7 @@ func decodeStrictly(w http.ResponseWriter, body io.Reader, v any) error {
 		}
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "must contain one JSON value"}
 	}
-	return nil
+	return nativeLimits.Check(v)
 }
 
 // bad converts a decoding error, and names the field if the decoder knows it.

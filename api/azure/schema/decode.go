@@ -316,6 +316,10 @@ func (d *decoder) tags(v any, at string) (any, bool) {
 		d.bad(fault.InvalidRequestContent, at, "The property must be an object with string values.")
 		return nil, false
 	}
+	if len(in) > maxTags {
+		d.bad(fault.InvalidParameter, at, "At most %d entries are allowed, got %d.", maxTags, len(in))
+		return nil, false
+	}
 	out := Tree{}
 	for name, x := range in {
 		if x == nil {
@@ -329,9 +333,6 @@ func (d *decoder) tags(v any, at string) (any, bool) {
 			d.bad(fault.InvalidParameter, at, "The name must have 1 to %d bytes and the value at most %d.", maxTag, maxTagText)
 		}
 		out[name] = s
-	}
-	if len(in) > maxTags {
-		d.bad(fault.InvalidParameter, at, "At most %d entries are allowed, got %d.", maxTags, len(in))
 	}
 	return out, true
 }
