@@ -29,6 +29,7 @@ func (h *handler) listActivity(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	q.Limit = h.pageSize
 	token, err := skipToken(r.URL.Query())
 	if err == nil {
 		q.Cursor, err = strconv.ParseUint(cmp.Or(token, "0"), 10, 64)
@@ -63,7 +64,7 @@ func (h *handler) listActivity(r *request) (answer, error) {
 
 // parseActivityFilter reads comparisons joined by "and". The Azure CLI sends times without quotes and without a zone.
 func parseActivityFilter(text string, sub gallery.SubscriptionID) (v1.ActivityQuery, error) {
-	q := v1.ActivityQuery{Scope: sub.Scope(), Limit: pageSize}
+	q := v1.ActivityQuery{Scope: sub.Scope()}
 	s := &scanner{rest: strings.TrimSpace(text)}
 	for first := true; s.rest != ""; first = false {
 		at := s.rest

@@ -25,6 +25,7 @@ import (
 	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/gallery"
+	"loggia/internal/paging"
 )
 
 type deploymentService interface {
@@ -175,30 +176,35 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	rows = slices.DeleteFunc(rows, func(d gallery.Deployment) bool { return strings.ToLower(d.Ref.Name) <= after })
 
 	// Reports can be large, so a page is also limited by size.
-	out := page{Value: []any{}}
+	key := func(d gallery.Deployment) string { return strings.ToLower(d.Ref.Name) }
+	pager := paging.Pager{Limit: h.pageSize}
+	var shown []gallery.Deployment
 	memory := 0
-	for i, row := range rows {
-		if i == pageSize || memory+reportMemory(row) > maxReportSize*decodedSizeFactor {
-			rows, out.NextLink = rows[:i], r.nextLink(strings.ToLower(rows[i-1].Ref.Name))
+	for row := range paging.After(rows, key, after) {
+		if memory+reportMemory(row) > maxReportSize*decodedSizeFactor {
+			pager.Close()
+		}
+		if !pager.Add(key(row)) {
 			break
 		}
+		shown = append(shown, row)
 		memory += reportMemory(row)
 	}
 
 	if err := r.memory.acquire(r.Context(), memory); err != nil {
 		return answer{}, err
 	}
-	for _, row := range rows {
+	values := []any{}
+	for _, row := range shown {
 		d, err := openDeployment(row)
 		if err != nil {
 			return answer{}, err
 		}
-		out.Value = append(out.Value, d.showTo(r))
+		values = append(values, d.showTo(r))
 	}
-	return ok(out), nil
+	return r.page(values, pager.Next()), nil
 }
 
 func readDeploymentBody(r *request) ([]byte, error) {

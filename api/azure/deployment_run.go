@@ -127,24 +127,35 @@ func (d *deployment) setReport(report deploy.Report) {
 // deploymentARM implements deploy.ARM on the leader.
 type deploymentARM struct{ *Registry }
 
+// Get returns a list with all of its pages.
 func (a deploymentARM) Get(ctx context.Context, id, apiVersion string) (schema.Tree, error) {
-	result, err := a.Do(ctx, Call{Method: http.MethodGet, ID: id, APIVersion: apiVersion, OnLeader: true})
-	return result.Body, err
+	return a.getWhole(ctx, Call{Method: http.MethodGet, ID: id, APIVersion: apiVersion, OnLeader: true})
 }
 
 func (a deploymentARM) List(ctx context.Context, groupID string) (ids []string, err error) {
 	call := Call{Method: http.MethodGet, ID: groupID + "/resources", APIVersion: operationVersion, OnLeader: true, WholeList: true}
+	list, err := a.getWhole(ctx, call)
+	for _, entry := range objects(list, "value") {
+		ids = append(ids, text(entry, "id"))
+	}
+	return ids, err
+}
+
+// getWhole reads a resource or a list. It joins the pages of a list.
+func (a deploymentARM) getWhole(ctx context.Context, call Call) (schema.Tree, error) {
+	var earlier []any
 	for {
 		result, err := a.Do(ctx, call)
 		if err != nil {
 			return nil, err
 		}
-		for _, entry := range objects(result.Body, "value") {
-			ids = append(ids, text(entry, "id"))
+		if rows, isList := result.Body["value"].([]any); isList {
+			earlier = append(earlier, rows...)
+			result.Body["value"] = earlier
 		}
 		next, err := url.Parse(text(result.Body, "nextLink"))
 		if err != nil || next.RawQuery == "" {
-			return ids, err
+			return result.Body, err
 		}
 		call.Query = next.Query()
 	}

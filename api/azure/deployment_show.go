@@ -206,7 +206,7 @@ func deploymentOperations(r *request, d deployment) (answer, error) {
 	if one {
 		return answer{}, fault.New(fault.NotFound, "The deployment has no operation '%s'.", wanted)
 	}
-	return ok(page{Value: all}), nil
+	return pagedAsListed(r, all)
 }
 
 func (d deployment) showOperation(id string, op deploy.Operation) schema.Tree {

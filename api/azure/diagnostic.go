@@ -110,9 +110,6 @@ func (h *handler) listDiagnosticSettings(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	out := page{Value: []any{}}
-	for _, d := range all {
-		out.Value = append(out.Value, showDiagnosticSetting(d))
-	}
-	return ok(out), nil
+	return paged(r, all, func(d gallery.DiagnosticSetting) string { return strings.ToLower(d.Name) },
+		func(d gallery.DiagnosticSetting) (any, error) { return showDiagnosticSetting(d), nil })
 }

@@ -61,7 +61,7 @@ func newHandler(o Options) *handler {
 	if o.TemplateMemory == nil {
 		o.TemplateMemory = NewTemplateMemory(budget.UsualNode())
 	}
-	h := &handler{o: o, bodyMemory: newMemoryBudget(cmp.Or(o.TemplateBodies, budget.UsualNode().TemplateBodies))}
+	h := &handler{o: o, pageSize: pageSize, bodyMemory: newMemoryBudget(cmp.Or(o.TemplateBodies, budget.UsualNode().TemplateBodies))}
 	h.router = newRouter(h.routes())
 	return h
 }
@@ -79,6 +79,7 @@ func Owns(escaped string) bool {
 type handler struct {
 	o          Options
 	router     *router
+	pageSize   int
 	bodyMemory *admission.Limiter
 }
 

@@ -13,6 +13,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/resource"
 	"loggia/gallery"
+	"loggia/internal/paging"
 )
 
 // pageSize is the number of resources in one page of a list.
@@ -23,46 +24,56 @@ type page struct {
 	NextLink string `json:"nextLink,omitempty"`
 }
 
-// paged returns one page of all, which must be sorted by key. The next link names the page's last key, so additions and
-// deletions between two requests do not shift the pages.
+// paged returns one page of all, in the order of the keys, which must be unique.
 func paged[T any](r *request, all []T, key func(T) string, render func(T) (any, error)) (answer, error) {
 	after, err := skipToken(r.URL.Query())
 	if err != nil {
 		return answer{}, err
 	}
-	if after != "" {
-		i, found := slices.BinarySearchFunc(all, after, func(x T, k string) int { return strings.Compare(key(x), k) })
-		if found {
-			i++
-		}
-		all = all[i:]
-	}
-	return firstPage(r, slices.Values(all), key, render)
+	return firstPage(r, paging.After(all, key, after), key, render)
 }
 
-// firstPage returns the first page of rest, which starts after the request's skip token.
+// pagedAsListed returns one page of values that have a stable order and no names.
+func pagedAsListed(r *request, values []any) (answer, error) {
+	positions := make([]int, len(values))
+	for i := range positions {
+		positions[i] = i
+	}
+	return paged(r, positions, positionKey, func(i int) (any, error) { return values[i], nil })
+}
+
+func positionKey(i int) string { return fmt.Sprintf("%010d", i) }
+
+// firstPage returns the first page of rest, which starts after the request's skip token and is in the order of its keys.
 func firstPage[T any](r *request, rest iter.Seq[T], key func(T) string, render func(T) (any, error)) (answer, error) {
-	out := page{Value: []any{}}
-	var last T
+	values := []any{}
+	pager := paging.Pager{Limit: r.h.pageSize}
 	for x := range rest {
-		if len(out.Value) == pageSize {
-			out.NextLink = r.nextLink(key(last))
+		if !pager.Add(key(x)) {
 			break
 		}
-		last = x
 		v, err := render(x)
 		if err != nil {
 			return answer{}, err
 		}
-		out.Value = append(out.Value, v)
+		values = append(values, v)
 	}
-	return ok(out), nil
+	return r.page(values, pager.Next()), nil
+}
+
+// page returns the response with a page's values. next is the cursor of the next page, or "".
+func (r *request) page(values []any, next string) answer {
+	out := page{Value: values}
+	if next != "" {
+		out.NextLink = r.nextLink(next)
+	}
+	return ok(out)
 }
 
 const skipParam = "$skiptoken"
 
-// maxToken limits a skip token, in bytes.
-const maxToken = 1 << 10
+// maxToken limits a skip token, in bytes. The longest keys contain a scope.
+const maxToken = 2 * gallery.MaxScope
 
 func skipToken(q url.Values) (string, error) {
 	text := q.Get(skipParam)

@@ -17,7 +17,7 @@ func TestPages(t *testing.T) {
 	for i := range 2*pageSize + 50 {
 		all = append(all, fmt.Sprintf("name-%05d", 2*i))
 	}
-	h := &handler{o: Options{Router: apitest.Router{URL: "https://gallery.example:8443"}}}
+	h := &handler{o: Options{Router: apitest.Router{URL: "https://gallery.example:8443"}}, pageSize: pageSize}
 	ask := func(link string) (page, error) {
 		u, err := url.Parse(link)
 		if err != nil {

@@ -81,6 +81,5 @@ func (h *handler) listLocks(r *request) (answer, error) {
 		return answer{}, err
 	}
 	key := func(l gallery.Lock) string { return gallery.FoldScope(l.ID()) }
-	slices.SortFunc(all, func(a, b gallery.Lock) int { return strings.Compare(key(a), key(b)) })
 	return paged(r, all, key, func(l gallery.Lock) (any, error) { return showLock(l), nil })
 }

@@ -11,6 +11,7 @@ import (
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
 	"loggia/gallery"
+	"loggia/internal/paging"
 )
 
 const (
@@ -59,14 +60,16 @@ func (h *handler) queryResourceGraph(r *request) (answer, error) {
 
 	cursor := func(row schema.Tree) string { return text(row, "location") + " " + strings.ToLower(text(row, "name")) }
 	out := schema.Tree{"totalRecords": len(rows), "resultTruncated": "false", "facets": []any{}}
-	for len(rows) > 0 && cursor(rows[0]) <= after {
-		rows = rows[1:]
+	pager := paging.Pager{Limit: top}
+	data := []any{}
+	for row := range paging.After(rows, cursor, after) {
+		if !pager.Add(cursor(row)) {
+			out["$skipToken"] = base64.RawURLEncoding.EncodeToString([]byte(pager.Next()))
+			break
+		}
+		data = append(data, row)
 	}
-	if len(rows) > top {
-		rows = rows[:top]
-		out["$skipToken"] = base64.RawURLEncoding.EncodeToString([]byte(cursor(rows[top-1])))
-	}
-	out["count"], out["data"] = len(rows), anys(rows)
+	out["count"], out["data"] = len(data), data
 	return ok(out), nil
 }
 

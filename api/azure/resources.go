@@ -43,7 +43,7 @@ const (
 )
 
 // full reports whether there is a page and one more resource, which shows that another page follows.
-func (l *resourceLister) full() bool { return len(l.page) > pageSize }
+func (l *resourceLister) full() bool { return len(l.page) > l.h.pageSize }
 
 // reaches reports whether the page may include the resource with this key or its children.
 func (l *resourceLister) reaches(key string) bool {

@@ -125,7 +125,7 @@ func (h *handler) listRoles(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	value := []any{}
+	var kept []gallery.RoleDefinition
 	for _, d := range all {
 		if name, given := f.equal("roleName"); given && !strings.EqualFold(name, d.Name) {
 			continue
@@ -133,9 +133,17 @@ func (h *handler) listRoles(r *request) (answer, error) {
 		if kind, given := f.equal("type"); given && strings.EqualFold(kind, "BuiltInRole") != builtIn[d.ID] {
 			continue
 		}
-		value = append(value, showRole(subOfScope(r.scope), d, builtIn[d.ID]))
+		kept = append(kept, d)
 	}
-	return ok(map[string]any{"value": value}), nil
+	key := func(d gallery.RoleDefinition) string { // the built-in roles come first, in their fixed order
+		if builtIn[d.ID] {
+			return positionKey(slices.IndexFunc(all, func(other gallery.RoleDefinition) bool { return other.ID == d.ID }))
+		}
+		return "custom " + string(d.ID)
+	}
+	return paged(r, kept, key, func(d gallery.RoleDefinition) (any, error) {
+		return showRole(subOfScope(r.scope), d, builtIn[d.ID]), nil
+	})
 }
 
 func (h *handler) getRole(r *request) (answer, error) {
@@ -151,6 +159,20 @@ func (h *handler) getRole(r *request) (answer, error) {
 	return answer{}, fault.New(fault.ResourceNotFound, "The role definition '%s' does not exist.", r.vars["id"])
 }
 
+// bodyLimits are the limits of the lists in the bodies that decodeBody reads.
+var bodyLimits = respond.ListLimits{
+	"actions":          gallery.MaxActions,
+	"assignableScopes": gallery.MaxAssignableScopes,
+	"dataActions":      gallery.MaxActions,
+	"ids":              gallery.MaxSharedSubscriptions,
+	"notActions":       gallery.MaxActions,
+	"notDataActions":   gallery.MaxActions,
+	"owners":           gallery.MaxLockOwners,
+	"permissions":      gallery.MaxPermissions,
+	"resources":        maxExported,
+	"tags":             gallery.MaxTags,
+}
+
 // decodeBody reads a small JSON body and ignores unknown members.
 func decodeBody(r *request, v any) error {
 	body, err := io.ReadAll(respond.Body(r.w, r.Request, maxBody))
@@ -163,6 +185,9 @@ func decodeBody(r *request, v any) error {
 			return fault.At(fault.InvalidRequestContent, wrong.Field, "The property must be of type %s.", wrong.Type)
 		}
 		return fault.New(fault.InvalidRequestContent, "The body must be one JSON object.")
+	}
+	if err := bodyLimits.Check(v); err != nil {
+		return err
 	}
 	return schema.CheckNames(body)
 }
@@ -327,7 +352,9 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 		kept = append(kept, a)
 	}
 
-	return paged(r, kept, func(a gallery.RoleAssignment) string { return string(a.ID) }, func(a gallery.RoleAssignment) (any, error) {
+	// A name is unique only at its scope.
+	key := func(a gallery.RoleAssignment) string { return string(a.ID) + " " + gallery.FoldScope(a.Scope) }
+	return paged(r, kept, key, func(a gallery.RoleAssignment) (any, error) {
 		out := showAssignment(a)
 		if strings.EqualFold(r.URL.Query().Get("$expand"), "principalName") {
 			set(members(out, "properties"), "principalName", h.assigneeName(r, a))
@@ -460,5 +487,5 @@ func (h *handler) listPermissions(r *request) (answer, error) {
 	for _, p := range h.o.Access.Permissions(r.Context(), r.scope) {
 		value = append(value, permissionsOf([]gallery.Permission{gallery.Permission(p)})[0])
 	}
-	return ok(map[string]any{"value": value}), nil
+	return pagedAsListed(r, value)
 }

@@ -78,14 +78,12 @@ func (h *handler) listLocations(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	value := make([]any, 0, len(all))
-	for _, region := range all {
+	return paged(r, all, func(region gallery.Region) string { return string(region.Name) }, func(region gallery.Region) (any, error) {
 		display := orDefault(region.Display, string(region.Name))
-		value = append(value, map[string]any{"id": "/subscriptions/" + string(r.sub()) + "/locations/" + string(region.Name),
+		return map[string]any{"id": "/subscriptions/" + string(r.sub()) + "/locations/" + string(region.Name),
 			"name": string(region.Name), "type": "Region", "displayName": display, "regionalDisplayName": display,
-			"metadata": map[string]any{"regionType": "Physical", "regionCategory": "Recommended"}})
-	}
-	return ok(map[string]any{"value": value}), nil
+			"metadata": map[string]any{"regionType": "Physical", "regionCategory": "Recommended"}}, nil
+	})
 }
 
 // provided lists the namespaces, each with the resource types that are not in the registry of kinds.
@@ -153,7 +151,7 @@ func (h *handler) listProviders(r *request) (answer, error) {
 		}
 		value = append(value, p)
 	}
-	return ok(map[string]any{"value": value}), nil
+	return pagedAsListed(r, value)
 }
 
 func (h *handler) getProvider(r *request) (answer, error) {
@@ -176,7 +174,10 @@ func (h *handler) listUsages(r *request) (answer, error) {
 		return answer{}, err
 	}
 	usages, err := h.o.Services.Usage.Usage(r.Context(), r.sub(), region)
-	var out page
+	if err != nil {
+		return answer{}, err
+	}
+	var values []any
 	for _, u := range usages {
 		if u.Limit == gallery.Unlimited { // ARM has no value for that
 			continue
@@ -187,10 +188,10 @@ func (h *handler) listUsages(r *request) (answer, error) {
 			u.Current = wholeGiB(u.Current)
 			u.Limit = wholeGiB(u.Limit)
 		}
-		out.Value = append(out.Value, map[string]any{"unit": "Count", "currentValue": u.Current, "limit": u.Limit,
+		values = append(values, map[string]any{"unit": "Count", "currentValue": u.Current, "limit": u.Limit,
 			"name": map[string]any{"value": u.Name, "localizedValue": u.Description}})
 	}
-	return ok(out), err
+	return pagedAsListed(r, values)
 }
 
 // maxDefaultAPIVersion is the highest defaultApiVersion that the provider listing shows for a resource type. Some

@@ -13,6 +13,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/paging"
 	"loggia/internal/remedy"
 )
 
@@ -52,26 +53,17 @@ func (c *Client) ARM(ctx context.Context, r ARMRequest, out any) (ARMResponse, e
 	return response, err
 }
 
-// ARMList returns the resources of a collection, from all of its pages.
+// ARMList returns the resources of a collection, from all of its pages. It fails if a page repeats.
 func ARMList[T any](ctx context.Context, c *Client, r ARMRequest) ([]T, error) {
-	all := []T{}
-	for {
-		var page struct {
-			Value    []T    `json:"value"`
-			NextLink string `json:"nextLink"`
+	return paging.ReadAll[T](func(link string) (page paging.Page, err error) {
+		if link != "" {
+			if r, err = followLink(link); err != nil {
+				return page, err
+			}
 		}
-		_, err := c.ARM(ctx, r, &page)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, page.Value...)
-		if page.NextLink == "" {
-			return all, nil
-		}
-		if r, err = followLink(page.NextLink); err != nil {
-			return nil, err
-		}
-	}
+		_, err = c.ARM(ctx, r, &page)
+		return page, err
+	})
 }
 
 // WaitARM waits for the operation that a call started, and returns its error if it failed.

@@ -9,6 +9,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/paging"
 )
 
 // Status returns an overview of the cluster.
@@ -183,7 +184,18 @@ func (c *Client) ConsoleLink(ctx context.Context) (v1.ConsoleLink, error) {
 func (c *Client) Activity(ctx context.Context, q v1.ActivityQuery) (v1.ActivityPage, error) {
 	var out v1.ActivityPage
 	err := c.do(ctx, call{method: get, path: "/v1/activity", query: q.Values(), out: &out, slow: slowCall})
+	if err == nil && out.Next != 0 && !leadsOn(q, out.Next) {
+		return v1.ActivityPage{}, paging.ErrRepeated
+	}
 	return out, err
+}
+
+// leadsOn reports whether a cursor comes after that of a query.
+func leadsOn(q v1.ActivityQuery, next uint64) bool {
+	if q.OldestFirst {
+		return next > q.Cursor
+	}
+	return q.Cursor == 0 || next < q.Cursor
 }
 
 // VerifyActivity has the node check the hash chain of its copy of the activity log.
@@ -200,5 +212,9 @@ func (c *Client) ResumeDownloads(ctx context.Context) error {
 
 // QueryStatus is Status with filters and paging. Nodes of earlier releases ignore the query and send no Summary.
 func (c *Client) QueryStatus(ctx context.Context, q v1.StatusQuery) (v1.Status, error) {
-	return fetch[v1.Status](ctx, c, "/v1/status", q.Values())
+	page, err := fetch[v1.Status](ctx, c, "/v1/status", q.Values())
+	if err == nil && page.Next != "" && page.Next == q.After {
+		return v1.Status{}, paging.ErrRepeated
+	}
+	return page, err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"loggia/api/v1"
+	"loggia/internal/paging"
 )
 
 func hostPath(name string) string { return escape("v1", "hosts", name) }
@@ -34,9 +35,13 @@ func (c *Client) AddHost(ctx context.Context, r v1.HostRequest) (v1.Host, error)
 	return out, err
 }
 
-// Hosts returns a page of the subscription's hosts.
+// Hosts returns a page of the subscription's hosts. It fails if the page does not lead past q.After.
 func (c *Client) Hosts(ctx context.Context, q v1.HostQuery) (v1.HostList, error) {
-	return fetch[v1.HostList](ctx, c, "/v1/hosts", hostQuery(q))
+	page, err := fetch[v1.HostList](ctx, c, "/v1/hosts", hostQuery(q))
+	if err == nil && page.Next != "" && page.Next <= q.After {
+		return v1.HostList{}, paging.ErrRepeated
+	}
+	return page, err
 }
 
 // Host returns one host.

@@ -10,6 +10,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/paging"
 )
 
 // The sizes of a page.
@@ -126,6 +127,7 @@ func (f *Fleet) reportFilter(sub gallery.SubscriptionID, q *Query) func(*gallery
 // If restricted is set, they have nothing else about their machines and other galleries either.
 func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.HostList {
 	out := v1.HostList{Value: []v1.Host{}}
+	pager := paging.Pager{Limit: q.Limit}
 	pageBytes := 0
 	var include func(*gallery.Host, *gallery.HostImage) bool
 	if q.Image != "" {
@@ -144,8 +146,8 @@ func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.Ho
 
 		switch s.addTo(&out.Counts); {
 		case host.Ref.Name <= q.After || !q.matchesState(s):
-		case len(out.Value) == q.Limit || pageBytes >= maxPageBytes:
-			out.Next = out.Value[len(out.Value)-1].Name
+		case !pager.Add(host.Ref.Name):
+			out.Next = pager.Next()
 		default:
 			var described v1.Host
 			if restricted {
@@ -156,6 +158,9 @@ func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.Ho
 			encoded, _ := json.Marshal(described) // only its size matters
 			out.Value = append(out.Value, described)
 			pageBytes = pageBytes + len(encoded)
+			if pageBytes >= maxPageBytes {
+				pager.Close()
+			}
 		}
 	}
 	return out

@@ -10,6 +10,7 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/paging"
 )
 
 // query is a validated v1.StatusQuery.
@@ -83,6 +84,7 @@ func (b *Board) selectVersions(ctx context.Context, v *state.View, q query, out 
 	}
 
 	live := b.o.Transfers.live(ctx, v)
+	pager := paging.Pager{Limit: q.Limit}
 	var page []*gallery.ImageVersion
 	for row := range v.VersionsAfter(q.after) {
 		if !q.matchesRow(row) {
@@ -99,11 +101,11 @@ func (b *Board) selectVersions(ctx context.Context, v *state.View, q query, out 
 		if out.Next != "" || q.Versions == v1.VersionsUnhealthy && status.Healthy() {
 			continue
 		}
-		if q.Limit == 0 || len(page) < q.Limit {
+		if pager.Add(cursor(row.Ref)) {
 			page = append(page, row)
 			continue
 		}
-		out.Next = cursor(page[len(page)-1].Ref)
+		out.Next = pager.Next()
 		if out.Summary == nil {
 			break
 		}

@@ -78,11 +78,26 @@ export function arm(id, options) {
   return request(`/api${path}`, { ...options, params: { 'api-version': ARM_VERSION, ...options?.params } });
 }
 
-/** Reads all pages of an ARM list. @template T @param {string} id @param {Params} [params] @returns {Promise<T[]>} */
+/**
+ * Reads all pages of an ARM list. It fails if a page has the link or the rows of an earlier one.
+ * @template T @param {string} id @param {Params} [params] @returns {Promise<T[]>}
+ */
 export async function armList(id, params) {
-  /** @type {List<T>} */
-  const { value, nextLink } = await arm(id, { params });
-  return nextLink ? value.concat(await armList(id, Object.fromEntries(new URL(nextLink).searchParams))) : value;
+  /** @type {T[]} */
+  const all = [];
+  const seen = new Set();
+  for (let query = params; ;) {
+    /** @type {List<T>} */
+    const { value, nextLink } = await arm(id, { params: query });
+    const rows = JSON.stringify(value);
+    if (seen.has(nextLink) || (value.length > 0 && seen.has(rows))) {
+      throw new ApiError(502, 'The node has repeated a page of a list, so the list may be incomplete. Try again.');
+    }
+    all.push(...value);
+    if (!nextLink) return all;
+    seen.add(nextLink).add(rows);
+    query = Object.fromEntries(new URL(nextLink).searchParams);
+  }
 }
 
 /** Reads one of the console's own lists. @template T @param {string} name @param {Params} [params] @returns {Promise<T>} */

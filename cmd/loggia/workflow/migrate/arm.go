@@ -21,6 +21,7 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/internal/httpclient"
+	"loggia/internal/paging"
 	"loggia/internal/textinput"
 )
 
@@ -230,22 +231,16 @@ func (a *Azure) get(ctx context.Context, target string, out any) error {
 }
 
 // list returns all pages of a collection.
-func list[T any](ctx context.Context, a *Azure, target string) (all []T, err error) {
-	for range maxPages {
-		var page struct {
-			Value    []T
-			NextLink string
+func list[T any](ctx context.Context, a *Azure, target string) ([]T, error) {
+	pages := 0
+	return paging.ReadAll[T](func(link string) (page paging.Page, err error) {
+		pages++
+		if pages > maxPages {
+			return page, fmt.Errorf("unexpected response from Azure: a list has more than %d pages", maxPages)
 		}
-		if err := a.get(ctx, target, &page); err != nil {
-			return nil, err
-		}
-		all = append(all, page.Value...)
-		target = page.NextLink
-		if target == "" {
-			return all, nil
-		}
-	}
-	return nil, fmt.Errorf("unexpected response from Azure: a list has more than %d pages", maxPages)
+		err = a.get(ctx, cmp.Or(link, target), &page)
+		return page, err
+	})
 }
 
 // operate sends a request and waits for its operation. If out is not nil, it receives the result of an action.
