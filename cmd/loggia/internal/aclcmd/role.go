@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/google/uuid"
@@ -21,6 +20,7 @@ import (
 	"loggia/cmd/loggia/workflow/arm"
 	"loggia/cmd/loggia/workflow/connection"
 	"loggia/cmd/loggia/workflow/lookup"
+	"loggia/cmd/loggia/workflow/roleactions"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -198,7 +198,9 @@ a similar role, run loggia acl role show.`,
 		if len(permission.Actions) == 0 {
 			return clierr.Usagef("--actions is required; for examples, run loggia acl role show ROLE")
 		}
-		if err := cmp.Or(cleanActions("--actions", permission.Actions), cleanActions("--not-actions", permission.NotActions)); err != nil {
+		err := cmp.Or(cleanActions("--actions", permission.Actions, roleactions.Check),
+			cleanActions("--not-actions", permission.NotActions, roleactions.CheckException))
+		if err != nil {
 			return err
 		}
 
@@ -231,16 +233,12 @@ a similar role, run loggia acl role show.`,
 	return cmd
 }
 
-var actionPattern = regexp.MustCompile(`(?i)\*[^/]*$|.+/(read|write|delete|action)$`)
-
-// cleanActions trims the actions and rejects one whose ending can match nothing. In --not-actions, such a typo would
-// leave the role with a right that its author meant to remove.
-func cleanActions(flag string, actions []string) error {
+// cleanActions trims the actions, and refuses one that fails a check.
+func cleanActions(flag string, actions []string, check func(string) error) error {
 	for i, action := range actions {
 		actions[i] = strings.TrimSpace(action)
-		if !actionPattern.MatchString(actions[i]) {
-			return clierr.Usagef("%s %.200q: must end in /read, /write, /delete, /action or *; "+
-				"for examples, run loggia acl role show ROLE", flag, action)
+		if err := check(actions[i]); err != nil {
+			return clierr.Usagef("%s %.200q: %v; for examples, run loggia acl role show ROLE", flag, action, err)
 		}
 	}
 	return nil
