@@ -43,6 +43,23 @@ func TestAdministration(t *testing.T) {
 		s.says(t, "export lab -o json", 0, `"team": "web"`)
 		s.says(t, "image list lab", 0, "web")
 	})
+	t.Run("an unattended apply keeps protections", func(t *testing.T) {
+		protect := "apply -f " + file(t, "galleries: {guarded: {softDelete: true}}")
+		omit := "apply -f " + file(t, "galleries: {guarded: {description: edited}}")
+		for _, consent := range []string{" --yes", " --prune"} {
+			s.says(t, protect, 0)
+			s.says(t, omit+" --dry-run", 0, "needs --yes or --prune")
+			s.says(t, omit, 5, "softDelete of gallery guarded", "--yes or --prune")
+			s.says(t, protect+" --dry-run --exit-code", 0, "No changes")
+			s.says(t, omit+consent, 0, "Applied.")
+		}
+	})
+	t.Run("misspelled exceptions", func(t *testing.T) {
+		const create = "acl role create careful --actions * --not-actions "
+		s.says(t, create+"galleries/delete", 2, "has no provider")
+		s.says(t, create+"Microsoft.Compute/galleries/image/delete", 2, "matches no action")
+		s.says(t, create+"Microsoft.Network/virtualNetworks/delete", 0)
+	})
 	t.Run("apply to another subscription", func(t *testing.T) {
 		s.says(t, "acl subscription create copies", 0)
 		for _, declared := range []string{"default", "3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f"} {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -34,10 +33,16 @@ func Apply(env *cli.Env) *cobra.Command {
 		Long: `Validate a YAML file, print how the cluster differs from it, and write those differences. A repeat changes
 nothing, and an interrupted run can be repeated. loggia export prints such a file.
 
-A setting that the file omits returns to its default, but only with --prune does a missing key enable a principal or
-take it out of a group. Nothing is deleted without --prune, which deletes only inside the declared galleries, and
-never a version or a definition that has one. On a terminal, apply asks before it deletes something, sets a retention
-policy that would, removes a protection, or moves a channel back.
+A setting that the file omits returns to its default. Only disabled: false enables a principal, and only with --prune
+does a missing key take it out of a group.
+
+Nothing is deleted without --prune. It deletes inside the declared galleries, but never a version or a definition that
+has one. It also removes the federated credentials that the file omits from a declared principal, and its roles at each
+scope for which the file has an assignments or clusterAssignments key. You keep your own roles and credentials.
+
+On a terminal, apply asks before it deletes something, sets a retention policy that would, removes a protection such as
+soft delete, or moves a channel back. Unattended, it exits with 5 instead of removing a protection, unless you pass
+--yes or --prune.
 
 With --dry-run --exit-code, the exit code is 0 if the cluster matches, 1 if it differs, and higher after a failure.`,
 		Example: `  loggia apply -f gallery.yaml
@@ -48,8 +53,9 @@ With --dry-run --exit-code, the exit code is 0 if the cluster matches, 1 if it d
 	f.StringArrayVarP(&flags.files, "file", "f", nil, "YAML file, directory or - for standard input; may be repeated"+input.RequiredSuffix)
 	f.BoolVar(&flags.dryRun, "dry-run", false, "print the plan and change nothing")
 	f.BoolVar(&flags.exitCode, "exit-code", false, "with --dry-run, exit with 1 if there are changes")
-	f.BoolVar(&flags.prune, "prune", false, "delete what the declared galleries have in addition")
+	f.BoolVar(&flags.prune, "prune", false, "delete what the declared galleries and principals have in addition")
 	output.AddYesFlag(cmd)
+	f.Lookup("yes").Usage = "do not ask for confirmation, and allow the removal of protections"
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		err := runApply(env, cmd, flags)
 		if flags.exitCode && exit.Code(err) == exit.Failed && !errors.Is(err, errDrift) {
@@ -104,7 +110,10 @@ func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
 	case flags.exitCode:
 		err = errDrift
 	case !flags.dryRun:
-		err = execute(env.UI, cmd, plan)
+		err = execute(env.UI, cmd, plan, flags)
+	}
+	if flags.dryRun && len(lostProtections(cmd, plan, flags)) > 0 {
+		env.UI.Notef("note: the plan removes a protection, so an unattended run needs --yes or --prune")
 	}
 
 	if !env.UI.PrintsTables() {
@@ -114,7 +123,7 @@ func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
 }
 
 // targetSubscription chooses between the subscription that the file declares and the selected one. Only the flag
-// overrides the file, and not with an empty value, which may come from an unset shell variable.
+// overrides the file.
 func targetSubscription(env *cli.Env, cmd *cobra.Command, declared string, prune bool) (string, error) {
 	selected := env.Conn.Scope.Subscription
 	if declared == "" || !cmd.Flags().Changed("subscription") {
@@ -128,8 +137,6 @@ func targetSubscription(env *cli.Env, cmd *cobra.Command, declared string, prune
 	case declaredID == id:
 	case err != nil && !errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, gallery.ErrForbidden):
 		return "", err
-	case selected == "":
-		return "", clierr.Usagef(`--subscription "": the file names the subscription %.80q; remove one of them`, declared)
 	case prune:
 		return "", clierr.Usagef("--subscription %.80q: the file names the subscription %.80q, and --prune deletes only there; "+
 			"omit --prune, or change the file's subscription", selected, declared)
@@ -139,15 +146,9 @@ func targetSubscription(env *cli.Env, cmd *cobra.Command, declared string, prune
 	return selected, nil
 }
 
-func execute(ui *output.Printer, cmd *cobra.Command, plan *apply.Plan) error {
-	if slices.ContainsFunc(plan.Changes, func(c *apply.Change) bool { return c.Destructive }) {
-		if !ui.PrintsTables() && ui.Prompts(cmd) {
-			printPlan(&output.Printer{Out: ui.Err, Err: ui.Err}, plan)
-		}
-		const question = "Some of these changes delete something, remove a protection or cannot be undone. Apply them?"
-		if err := ui.Confirm(cmd, question); err != nil {
-			return err
-		}
+func execute(ui *output.Printer, cmd *cobra.Command, plan *apply.Plan, flags applyFlags) error {
+	if err := confirm(ui, cmd, plan, flags); err != nil {
+		return err
 	}
 	done := progress.Waiting(ui.Err, "applying")
 	err := plan.Execute(cmd.Context())

@@ -28,8 +28,14 @@ func (s *session) readCustomActions(ctx context.Context, in scope, apps map[stri
 
 // normalize keeps the order, which signatures cover.
 func (a *CustomActions) normalize(address) (err error) {
+	if err := checkLength("customActions", len(a.Actions), maxCustomActions); err != nil {
+		return err
+	}
 	seen := map[string]bool{}
 	for n, action := range a.Actions {
+		if len(action.Parameters) > maxActionParameters {
+			return invalidf("customActions", "action %d can have at most %d parameters", n+1, maxActionParameters)
+		}
 		if action.Name == "" || action.Script == "" || seen[strings.ToLower(action.Name)] {
 			err = invalidf("customActions", "action %d needs a script and a name of its own", n+1)
 		}

@@ -17,7 +17,19 @@ import (
 type assignment struct{}
 
 type armAssignment struct {
+	Name       string
 	Properties struct{ Scope, PrincipalID, PrincipalName, RoleDefinitionID string }
+}
+
+// armPageSize is the number of rows in a full page of an ARM list.
+const armPageSize = 200
+
+// checkPagedInOrder refuses a list that a node up to release 0.11.0 has cut into pages without sorting it, which loses rows.
+func checkPagedInOrder(all []armAssignment) error {
+	if len(all) < armPageSize || slices.IsSortedFunc(all, func(a, b armAssignment) int { return cmp.Compare(a.Name, b.Name) }) {
+		return nil
+	}
+	return refusef(gallery.ErrNotAllowed, "", "this node's release cannot list %d or more role assignments; upgrade it", armPageSize)
 }
 
 // readAssignments uses ARM, because the list on /v1 needs a role on the whole cluster.

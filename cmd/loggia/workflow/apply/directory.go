@@ -82,7 +82,10 @@ func (d *directory) declare(label string, want *PrincipalSettings) {
 	name := strings.ToLower(label)
 	insert(&d.declared, name, label)
 	for id, p := range d.byID {
-		if want.Issuer != "" && strings.EqualFold(p.Issuer, want.Issuer) && p.Subject == want.Subject && p.Kind == want.Kind {
+		if want.Issuer == "" {
+			break
+		}
+		if strings.EqualFold(p.Issuer, want.Issuer) && p.Subject == want.Subject && p.Kind == want.Kind {
 			insert(&d.ids, name, []string{id})
 		}
 	}
@@ -171,7 +174,10 @@ func suggest(name string, known []string, otherwise string) string {
 // isCaller reports whether a principal is the caller, or one of its groups.
 func (s *session) isCaller(label string) bool {
 	id := s.principals.id(label)
-	return id != "" && (id == s.me.ID || slices.Contains(s.me.Groups, id))
+	if id == "" {
+		return false
+	}
+	return id == s.me.ID || slices.Contains(s.me.Groups, id) || s.principals.inAnyGroup(s.me.ID, map[string]bool{id: true})
 }
 
 // exportPrincipals adds the principals that the file's assignments name, and their groups. With all, it adds the others

@@ -89,9 +89,11 @@ func (set *SetSettings) check(_ context.Context, s *session, c *Change) error {
 	if c.Action == Create {
 		return s.checkGroup("", group)
 	}
-	if c.changes("key") {
-		c.Destructive = c.Destructive || set.Key == ""
-		c.warnf("every region rewraps the data key with its key %s", cmp.Or(set.Key, name))
+	const rewraps = "every region rewraps the data key with its key %s"
+	if c.changes("key") && set.Key == "" {
+		c.warnUnprotected("key", rewraps, name)
+	} else if c.changes("key") {
+		c.warnf(rewraps, set.Key)
 	}
 	return nil
 }

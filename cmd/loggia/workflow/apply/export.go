@@ -146,6 +146,10 @@ func (s *session) finishExport(f *File) {
 			omit(&settings.Location, f.Galleries[r.gallery].Location)
 		case *Channel:
 			settings.Version = ""
+		case *Role:
+			if err := settings.checkExceptions(); err != nil {
+				s.notef("correct %s before you apply this file: its exception %s", r.address, rule(err))
+			}
 		case *Mirror:
 			settings.URL, settings.Checksums = printable.URL(settings.URL), printable.URL(settings.Checksums)
 			if printable.IsRedacted(settings.URL) || printable.IsRedacted(settings.Checksums) {

@@ -18,7 +18,7 @@ import "time"
 //	unstored   says how to make a change, and is never a change itself
 //	url        its query may be a secret
 //
-// The tag protects marks a field whose return to the default is destructive, and holds the plan's warning.
+// The tag protects marks a field whose return to the default removes a protection, and holds the plan's warning.
 //
 // The yaml option nonempty marks a field whose default grants or trusts more than a value would. A template with an unset
 // variable must not select that default.
@@ -80,7 +80,7 @@ type PrincipalSettings struct {
 	DisplayName string `yaml:"displayName"`                   // of a user without an issuer
 	Issuer      string `yaml:"issuer" apply:"immutable,name"` // name of an external OIDC provider
 	Subject     string `yaml:"subject" apply:"immutable"`     // at that provider
-	Disabled    *bool  `yaml:"disabled"`                      // without --prune, omitting it does not enable the principal
+	Disabled    *bool  `yaml:"disabled"`                      // only false enables a disabled principal
 }
 
 type Membership struct {

@@ -51,10 +51,12 @@ func (g *GallerySettings) check(_ context.Context, s *session, c *Change) error 
 	}
 	old := c.old.(*GallerySettings)
 	if g.SoftDelete && g.restorableDays() < old.restorableDays() {
-		c.warnDestructive("deleted versions can be restored for only %d days", g.restorableDays())
+		c.warnUnprotected("softDeleteDays", "deleted versions can be restored for only %d days", g.restorableDays())
 	}
 	if old.MaxStale > 0 && g.MaxStale == 0 {
-		c.warnDestructive("a partitioned region will serve its state, without later revocations, for any length of time")
+		c.warnUnprotected("maxStale", "a partitioned region will serve its state, without later revocations, for any length of time")
+	} else if old.MaxStale > 0 && g.MaxStale > old.MaxStale {
+		c.warnUnprotected("maxStale", "a partitioned region will serve its state, without later revocations, for longer")
 	}
 	return nil
 }

@@ -26,7 +26,8 @@ type Declaration struct {
 	Subscription string // empty if no file names one
 
 	resources      []resource
-	index          map[address]int // into resources, by key
+	index          map[address]int      // into resources, by key
+	roleLists      map[address]roleList // by the key of their kind and scope
 	subscriptionAt strictyaml.Position
 	problems       []error
 	warnings       []string
@@ -66,13 +67,16 @@ func Load(paths []string, stdin io.Reader) (*Declaration, error) {
 		all = append(all, resources)
 	}
 
+	if err := checkCounts(all); err != nil {
+		return nil, clierr.Usage(err)
+	}
 	for _, resources := range all {
 		d.addFile(resources)
 	}
 	switch {
 	case len(d.problems) > 0:
 		return nil, clierr.Usage(joinProblems(d.problems))
-	case len(d.resources) == 0: // such as the output of a command that failed
+	case len(d.resources) == 0 && !d.namesPrincipals(): // such as the output of a command that failed
 		return nil, clierr.Usagef("%s: declares nothing; loggia export prints a file to start from", strings.Join(paths, ", "))
 	}
 	return d, nil
@@ -140,8 +144,9 @@ func (d *Declaration) decode(name string, text []byte) []resource {
 			"separately", f.Subscription, d.subscriptionAt))
 	}
 	resources := flatten(&f, root)
+	d.addRoleLists(&f, root)
 	d.checkBlankSubscription(root.At("subscription"), resources)
-	if len(resources) == 0 && f.Subscription == "" {
+	if len(resources)+len(f.Assignments)+len(f.ClusterAssignments) == 0 && f.Subscription == "" {
 		d.warnings = append(d.warnings, name+" declares nothing")
 	}
 	return resources

@@ -107,7 +107,7 @@ func (m *Mirror) check(_ context.Context, _ *session, c *Change) error {
 		return refusef(gallery.ErrForbidden, "", "you may not change this mirror")
 	}
 	if c.changes("checksums") && m.Checksums == "" {
-		c.warnDestructive("the mirror will no longer verify downloads against this checksum list")
+		c.warnUnprotected("checksums", "the mirror will no longer verify downloads against this checksum list")
 	}
 	return nil
 }

@@ -24,9 +24,7 @@ func TestOmissionKeepsPrincipalDisabled(t *testing.T) {
 	c.apply("principals: {ci: {disabled: true}}", false)
 	for _, file := range []string{"principals: {ci: }", "principals: {ci: {disabled: }}"} {
 		contains(t, describe(c.plan(file, false)), "principal ci: it stays disabled", "!update")
-	}
-	if p := c.plan("principals: {ci: }", true); !isDestructive(p) {
-		t.Error(describe(p))
+		contains(t, describe(c.plan(file, true)), "principal ci: it stays disabled", "!update")
 	}
 	c.apply("principals: {ci: {disabled: false}}", false)
 	contains(t, c.export(), "!disabled")
@@ -84,7 +82,9 @@ func TestOmittedProtectionsAreDestructive(t *testing.T) {
 				kept, depth = append(kept, line), -1
 			}
 		}
-		if p := c.plan(strings.Join(kept, ""), false); len(p.Changes) == 0 || isDestructive(p) != want {
+		p := c.plan(strings.Join(kept, ""), false)
+		named := slices.ContainsFunc(p.Changes, func(c *Change) bool { return slices.Contains(c.RemovesProtections, key) })
+		if len(p.Changes) == 0 || isDestructive(p) != want || named != want {
 			t.Errorf("without %s, destructive is not %v:\n%s", key, want, describe(p))
 		}
 	}

@@ -35,7 +35,9 @@ type Change struct {
 	Warnings []string      `json:"warnings,omitempty"`
 	// Destructive changes delete something, remove a protection, or undo the move of a channel.
 	Destructive bool `json:"destructive,omitempty"`
-	Done        bool `json:"done"`
+	// RemovesProtections lists the keys whose change removes or weakens a protection.
+	RemovesProtections []string `json:"removesProtections,omitempty"`
+	Done               bool     `json:"done"`
 	// Outputs are what the cluster generated, such as a client id. They hold no secrets, since CI logs keep them.
 	Outputs map[string]string `json:"outputs,omitempty"`
 
@@ -56,6 +58,12 @@ func (c *Change) warnf(format string, args ...any) {
 func (c *Change) warnDestructive(format string, args ...any) {
 	c.Destructive = true
 	c.warnf(format, args...)
+}
+
+// warnUnprotected adds the warning that the change of a key removes or weakens a protection.
+func (c *Change) warnUnprotected(key, format string, args ...any) {
+	c.RemovesProtections = sortedSet(append(c.RemovesProtections, key))
+	c.warnDestructive(format, args...)
 }
 
 // changes reports whether the value of a key changes.
@@ -79,7 +87,7 @@ type Plan struct {
 func (p *Plan) Err() error { return p.err }
 
 // NewPlan compares a cluster with a Declaration, which it takes over, and writes nothing. With prune, the plan also
-// deletes what the declared galleries have in addition.
+// deletes what the declared galleries and principals have in addition.
 func NewPlan(ctx context.Context, o Options, d *Declaration, prune bool) (*Plan, error) {
 	if prune && len(d.brokenLinks) > 0 {
 		return nil, clierr.Usagef("%s is a link whose target cannot be read, and --prune would delete what that declares; "+
@@ -224,7 +232,7 @@ func (s *session) compareAndCheck(ctx context.Context, c *Change) error {
 			return s.checkRegion(f.Field, region)
 		}
 		if warning := f.field.Tag.Get("protects"); warning != "" && f.To == nil {
-			c.warnDestructive("%s", warning)
+			c.warnUnprotected(f.Field, "%s", warning)
 		}
 	}
 

@@ -200,7 +200,7 @@ func TestPlanWarnsOfLostProtection(t *testing.T) {
 	c.apply(prod("locks: {l: }, images: {debian: {requireEncryption: true, channels: {stable: }}, other: }")+
 		"principals: {ci: {disabled: true}}", false)
 	const warning = "\n  it no longer protects versions from the retention policy of debian\n"
-	contains(t, describe(c.plan(prod("images: {debian: {retention: {maxVersions: 1}}, other: }")+"principals: {ci: }", true)),
+	contains(t, describe(c.plan(prod("images: {debian: {retention: {maxVersions: 1}}, other: }")+"principals: {ci: {disabled: false}}", true)),
 		"delete lock l on prod"+warning, "delete channel prod/debian/stable"+warning, "accept unencrypted", "enables it again")
 }
 

@@ -87,8 +87,8 @@ func (*PrincipalSettings) resolve(s *session, at *address) error {
 func (p *PrincipalSettings) disabled() bool { return valueOf(p.Disabled) }
 
 // adopt keeps a principal disabled that the file says nothing about: someone may have disabled it since.
-func (p *PrincipalSettings) adopt(_ context.Context, s *session, c *Change) error {
-	if old, exists := c.old.(*PrincipalSettings); exists && old.disabled() && p.Disabled == nil && !s.prune {
+func (p *PrincipalSettings) adopt(_ context.Context, _ *session, c *Change) error {
+	if old, exists := c.old.(*PrincipalSettings); exists && old.disabled() && p.Disabled == nil {
 		p.Disabled = old.Disabled
 		c.warnf("it stays disabled; declare disabled: true, or disabled: false to enable it")
 	} else if !p.disabled() {
@@ -279,8 +279,10 @@ func (*FederatedCredential) resolve(s *session, at *address) error {
 }
 
 func (f *FederatedCredential) check(_ context.Context, _ *session, c *Change) error {
-	if f.CACert+f.JWKS == "" && (c.changes("caCert") || c.changes("jwks")) {
-		c.warnDestructive("the issuer's keys will be fetched from any server that the system's CAs trust")
+	for _, key := range []string{"caCert", "jwks"} {
+		if f.CACert+f.JWKS == "" && c.changes(key) {
+			c.warnUnprotected(key, "the issuer's keys will be fetched from any server that the system's CAs trust")
+		}
 	}
 	return nil
 }

@@ -11,19 +11,22 @@ import (
 	"loggia/gallery"
 )
 
-// planDeletions handles the stored resources that are not wanted. Only those inside a declared gallery are deleted,
-// and only with prune.
+// planDeletions handles the stored resources that are not wanted. Only prune deletes them: those inside a declared gallery,
+// the credentials of declared principals, and the roles that a roleList covers.
 func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (deletions []*Change, _ error) {
 	var extra []resource
 	outside := map[scope][]string{}
+	prunable := s.prunableRoles()
 	for key, r := range s.current {
-		switch _, removable := r.settings.(remover); {
-		case wanted[key]:
-		case r.kind == kindFederated:
-			s.notef("%s is not declared and still works; remove it with loggia acl principal federation remove", r.address)
-		case removable && r.gallery != "":
+		_, removable := r.settings.(remover)
+		switch {
+		case wanted[key] || !removable:
+		case r.gallery != "" || r.kind == kindFederated: // only the credentials of declared principals are read
 			extra = append(extra, r)
-		case r.kind == kindAssignment && s.concerns(r.scope) && (s.me.ID == "" || s.principals.id(r.principal) != s.me.ID):
+		case r.kind != kindAssignment:
+		case prunable[grant(address{kind: kindAssignment, scope: r.scope}, s.principals.id(r.principal))]:
+			extra = append(extra, r)
+		case s.concerns(r.scope) && (s.me.ID == "" || s.principals.id(r.principal) != s.me.ID):
 			outside[r.scope] = append(outside[r.scope], r.name+" for "+r.principal)
 		}
 	}
@@ -34,7 +37,7 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 	}
 	if !s.prune {
 		if len(extra) > 0 {
-			s.notef("resources in these galleries that are not declared: %d; --prune --dry-run lists them", len(extra))
+			s.notef("resources, roles and credentials that are not declared: %d; --prune --dry-run lists them", len(extra))
 		}
 		return nil, nil
 	}
@@ -61,6 +64,10 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 			s.notef("%s is not declared, and is kept because it is yours; remove it with loggia acl role unassign", r.address)
 			continue
 		}
+		if r.kind == kindFederated && s.isCaller(r.principal) {
+			s.notef("%s is not declared, and is kept because it is yours; remove it with loggia acl principal federation remove", r.address)
+			continue
+		}
 		c := &Change{Action: Delete, Destructive: true, resource: r, old: r.settings}
 		if r.kind == kindChannel || r.kind == kindLock {
 			if names := s.policiesWithin(r.scope); len(names) > 0 {
@@ -73,6 +80,7 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 		return nil, err
 	}
 
+	deletions = append(deletions, s.refuseUnreadRoleLists()...)
 	return deletions, forEach(ctx, deletions, func(c *Change) error {
 		if channel, ok := c.settings.(*Channel); ok {
 			return channel.warnOfFollowers(ctx, s, c)

@@ -106,6 +106,9 @@ func listAround[T any](ctx context.Context, s *session, f *File, k kind, r clien
 		request := r
 		request.Path = s.id(in) + r.Path
 		found, err := client.ARMList[T](ctx, s.Client, request)
+		if assignments, ok := any(found).([]armAssignment); ok && err == nil {
+			err = checkPagedInOrder(assignments)
+		}
 		all = append(all, found...)
 		return s.tolerate(k, in, err)
 	}

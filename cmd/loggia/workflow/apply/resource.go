@@ -256,7 +256,7 @@ func entries[T any](m map[string]*T) iter.Seq2[string, *T] {
 }
 
 // insert adds an entry to a map that may be nil.
-func insert[M ~map[string]V, V any](m *M, key string, value V) {
+func insert[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
 	if *m == nil {
 		*m = M{}
 	}

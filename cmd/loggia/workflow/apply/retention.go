@@ -57,10 +57,12 @@ func (r *Retention) check(ctx context.Context, s *session, c *Change) error {
 	if _, exists := s.current[definitionIn(c.scope).key()]; !exists || *r == (Retention{}) {
 		return nil
 	}
-	if old := c.old.(*Retention); r.KeepUsed < old.KeepUsed {
-		c.warnDestructive("the policy spares fewer versions that are in use")
-	} else if r.Keep < old.Keep && r.MaxAge > 0 {
-		c.warnDestructive("maxAge applies to more of the newest versions")
+	old := c.old.(*Retention)
+	if r.KeepUsed < old.KeepUsed {
+		c.warnUnprotected("keepUsed", "the policy spares fewer versions that are in use")
+	}
+	if r.Keep < old.Keep && r.MaxAge > 0 {
+		c.warnUnprotected("keep", "maxAge applies to more of the newest versions")
 	}
 	preview, err := s.Client.PreviewRetention(ctx, c.gallery, c.definition, r.policy())
 	if err != nil {

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/google/uuid"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/roleactions"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
@@ -127,9 +127,6 @@ func (s *session) scopeID(label string) (string, error) {
 	return id, rbac.ValidateScope(id)
 }
 
-// actionPattern rejects an action that can match nothing. In notActions, such a typo would leave a right in place.
-var actionPattern = regexp.MustCompile(`(?i)\*[^/]*$|.+/(read|write|delete|action)$`)
-
 func (r *Role) permissions() []Permission {
 	return append([]Permission{r.Permission}, r.MorePermissions...)
 }
@@ -137,6 +134,9 @@ func (r *Role) permissions() []Permission {
 func (r *Role) normalize(at address) error {
 	if r.AssignableScopes != nil && len(r.AssignableScopes) == 0 {
 		return invalidf("assignableScopes", "is empty; name a scope, or omit the key for the whole subscription")
+	}
+	if err := r.checkLengths(); err != nil {
+		return err
 	}
 	for i := range r.MorePermissions {
 		_ = normalizeByTags(&r.MorePermissions[i]) // only sorts
@@ -150,7 +150,39 @@ func (r *Role) normalize(at address) error {
 	for _, p := range r.permissions() {
 		row.Permissions = append(row.Permissions, rbac.Permission(p))
 	}
-	return row.ValidateCustom()
+	if err := row.ValidateCustom(); err != nil {
+		return err
+	}
+	return r.checkExceptions()
+}
+
+func (r *Role) checkLengths() error {
+	err := cmp.Or(checkLength("assignableScopes", len(r.AssignableScopes), gallery.MaxAssignableScopes),
+		checkLength("morePermissions", len(r.MorePermissions), gallery.MaxPermissions-1))
+	for _, p := range r.permissions() {
+		err = cmp.Or(err, checkLength("actions", len(p.Actions), gallery.MaxActions),
+			checkLength("notActions", len(p.NotActions), gallery.MaxActions),
+			checkLength("dataActions", len(p.DataActions), gallery.MaxActions),
+			checkLength("notDataActions", len(p.NotDataActions), gallery.MaxActions))
+	}
+	return err
+}
+
+// checkExceptions refuses an exception that excludes nothing.
+func (r *Role) checkExceptions() error {
+	check := func(key string, patterns []string) error {
+		for _, pattern := range patterns {
+			if err := roleactions.CheckException(pattern); err != nil {
+				return invalidf(key, "%.200q %v", pattern, err)
+			}
+		}
+		return nil
+	}
+	err := cmp.Or(check("notActions", r.NotActions), check("notDataActions", r.NotDataActions))
+	for _, p := range r.MorePermissions {
+		err = cmp.Or(err, check("morePermissions", slices.Concat(p.NotActions, p.NotDataActions)))
+	}
+	return err
 }
 
 func (r *Role) resolve(s *session, at *address) error {
@@ -176,15 +208,15 @@ func (r *Role) resolve(s *session, at *address) error {
 	return nil
 }
 
-// check only warns, because ARM accepts such actions and an export must apply.
+// check only warns of a misspelled action, which grants nothing.
 func (r *Role) check(_ context.Context, _ *session, c *Change) error {
 	if old, exists := c.old.(*Role); exists {
 		r.warnOfLostLimits(c, old)
 	}
 	for _, p := range r.permissions() {
-		for _, action := range slices.Concat(p.Actions, p.NotActions) {
-			if !actionPattern.MatchString(action) {
-				c.warnf("%.200q matches nothing: an action ends in /read, /write, /delete, /action or *", action)
+		for _, action := range p.Actions {
+			if err := roleactions.Check(action); err != nil {
+				c.warnf("%.200q matches nothing: an action %v", action, err)
 			}
 		}
 	}
@@ -193,16 +225,54 @@ func (r *Role) check(_ context.Context, _ *session, c *Change) error {
 
 func (r *Role) warnOfLostLimits(c *Change, old *Role) {
 	if c.changes("assignableScopes") && len(r.AssignableScopes) == 0 {
-		c.warnDestructive("the role can be assigned anywhere in the subscription")
+		c.warnUnprotected("assignableScopes", "the role can be assigned anywhere in the subscription")
 	}
-	was := old.permissions()
-	now := r.permissions()
-	for i := range min(len(was), len(now)) {
-		lost := slices.Concat(without(was[i].NotActions, now[i].NotActions), without(was[i].NotDataActions, now[i].NotDataActions))
-		if len(lost) > 0 {
-			c.warnDestructive("the role no longer excludes %s", strings.Join(lost, ", "))
+	for _, now := range r.permissions() {
+		if !slices.ContainsFunc(old.permissions(), now.isWithin) {
+			now.warnOfLostExceptions(c, old)
 		}
 	}
+}
+
+// isWithin reports whether a permission has no action that another lacks, and all of the other's exceptions.
+func (p Permission) isWithin(other Permission) bool {
+	added := slices.Concat(without(p.Actions, other.Actions), without(p.DataActions, other.DataActions))
+	lost := slices.Concat(lostExceptions(other.NotActions, p.NotActions), lostExceptions(other.NotDataActions, p.NotDataActions))
+	return len(added)+len(lost) == 0
+}
+
+// warnOfLostExceptions names the exceptions of the stored role that cover an action of a new or changed permission.
+func (p Permission) warnOfLostExceptions(c *Change, old *Role) {
+	warn := func(key string, lost, actions []string) {
+		lost = slices.DeleteFunc(lost, func(exception string) bool {
+			return !slices.ContainsFunc(actions, func(action string) bool { return overlap(action, exception) })
+		})
+		if len(lost) > 0 {
+			c.warnUnprotected(key, "the role no longer excludes %s", strings.Join(lost, ", "))
+		}
+	}
+	for _, was := range old.permissions() {
+		warn("notActions", lostExceptions(was.NotActions, p.NotActions), p.Actions)
+		warn("notDataActions", lostExceptions(was.NotDataActions, p.NotDataActions), p.DataActions)
+	}
+}
+
+// lostExceptions returns the old exceptions that have had an effect, and that no new one covers.
+func lostExceptions(was, now []string) []string {
+	return slices.DeleteFunc(slices.Clone(was), func(old string) bool {
+		return roleactions.CheckException(old) != nil || slices.ContainsFunc(now, func(kept string) bool { return rbac.Match(kept, old) })
+	})
+}
+
+// overlap reports whether some text matches both patterns.
+func overlap(a, b string) bool {
+	if !strings.Contains(a, "*") || !strings.Contains(b, "*") {
+		return rbac.Match(a, b) || rbac.Match(b, a)
+	}
+	// Between their literal ends, the wildcards of each can take all parts of the other.
+	start := func(pattern string) string { return pattern[:strings.Index(pattern, "*")+1] }
+	end := func(pattern string) string { return pattern[strings.LastIndex(pattern, "*"):] }
+	return (rbac.Match(start(a), b) || rbac.Match(start(b), a)) && (rbac.Match(end(a), b) || rbac.Match(end(b), a))
 }
 
 // request addresses a custom role. The subscription in its path selects the tenant.

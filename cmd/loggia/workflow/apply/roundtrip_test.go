@@ -96,7 +96,7 @@ var leftOutRows = map[string]string{
 
 // leftOutFields lists the fields of the other tables that an export omits, by reason.
 var leftOutFields = map[string]string{
-	"credentials": "Principal.Secrets Principal.Keys Principal.LoginName Mirror.Principal Mirror.Groups Mirror.Token",
+	"credentials": "Principal.Secrets Principal.Keys Principal.LoginName Principal.LoginGroups Mirror.Principal Mirror.Groups Mirror.Token",
 	"state": "Channel.Default Channel.Regional Channel.History Feed.Rotated Mirror.Status EncryptionSet.Fingerprint " +
 		"EncryptionSet.Keys ResourceGroup.Deleting ResourceGroup.Operation ResourceGroup.DeletedBy Gallery.Wire",
 	"only ARM sets them, and apply keeps them": "Gallery.SoftDelete.GraceDays Lock.Owners ResourceGroup.ManagedBy " +
@@ -159,7 +159,7 @@ func TestRemovedFieldsReturnToDefaults(t *testing.T) {
 	const bare = `
 resourceGroups: {images: }
 encryptionSets: {images/vault: }
-principals: {alice@example.org: {kind: user}, retired: , ci: }
+principals: {alice@example.org: {kind: user}, retired: {disabled: false}, ci: }
 roles: {Cleaner: {actions: ["*/read"]}}
 galleries:
   partners:
@@ -174,13 +174,13 @@ galleries:
         sku: 2025, eula: Terms, privacyStatementUri: "https://example.org/privacy",
         purchasePlan: {name: plan, publisher: example, product: server}}
 `
-	contains(t, describe(c.apply(bare, true)), "tags.release: 1.10 -> (default)", "federated credential ci/main is not declared")
+	contains(t, describe(c.apply(bare, true)), "tags.release: 1.10 -> (default)", "delete federated credential ci/main")
 	got := c.export()
 	for _, key := range strings.Fields(`tags key autoRotate displayName groups disabled description assignableScopes sharing
 		maxStale softDelete softDeleteDays retention requiredKey testing checksums member interval keyring endOfLife
 		releaseNoteUri features allowUpdateImage recommended disallowedDiskTypes defaultRegions defaultEncryptionSet
-		requireEncryption locks customActions feeds`) {
+		requireEncryption locks customActions feeds federatedCredentials`) {
 		contains(t, got, "! "+key+":")
 	}
-	contains(t, got, "  plain:", "federatedCredentials", "admins: [Contributor]", "clusterAssignments")
+	contains(t, got, "  plain:", "admins: [Contributor]", "clusterAssignments")
 }
