@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // Mirror is a mirror as one caller may see it.
@@ -30,8 +31,20 @@ type MirrorPreview struct {
 	PassedOver          string           // see v1.Mirror
 }
 
-// CheckMirror validates a mirror, including the form of its URLs.
+// CheckMirror validates a mirror that is to be stored. A redacted URL would replace one that works.
 func CheckMirror(m gallery.Mirror) error {
+	return cmp.Or(CheckDeclaredMirror(m), checkNotRedacted("url", m.URL), checkNotRedacted("checksums", m.Checksums))
+}
+
+func checkNotRedacted(field, text string) error {
+	if !printable.IsRedacted(text) {
+		return nil
+	}
+	return &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: "has REDACTED in place of a secret; give the whole URL"}
+}
+
+// CheckDeclaredMirror validates a mirror, including the form of its URLs, which may be redacted.
+func CheckDeclaredMirror(m gallery.Mirror) error {
 	return cmp.Or(checkFileURL("url", m.URL), checkFileURL("checksums", cmp.Or(m.Checksums, m.URL)), m.Validate())
 }
 

@@ -49,7 +49,7 @@ func (m *Mirror) normalize(address) error {
 			return invalidf("keyring", "%v", err)
 		}
 	}
-	return apiresource.CheckMirror(gallery.Mirror{
+	return apiresource.CheckDeclaredMirror(gallery.Mirror{
 		URL:       m.URL,
 		Checksums: m.Checksums,
 		Member:    m.Member,

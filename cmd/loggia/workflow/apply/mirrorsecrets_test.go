@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -31,5 +32,8 @@ func TestMirrorURLsStaySecret(t *testing.T) {
 		m, err := reader.Client.Mirror(t.Context(), "prod", "debian")
 		c.Must(nil, err)
 		contains(t, m.URL+" "+m.Error, shown, "cannot read", "!hush")
+		if _, err := c.Client.PutMirror(t.Context(), "prod", "debian", m.MirrorSettings); !errors.Is(err, gallery.ErrInvalid) {
+			t.Errorf("writing the redacted URL back: %v", err)
+		}
 	}
 }
