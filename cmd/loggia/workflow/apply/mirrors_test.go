@@ -11,6 +11,8 @@ func TestApplyRevivesAMirrorWhoseTokenHasEnded(t *testing.T) {
 	const file = "galleries: {v: {images: {m: {mirror: {url: 'https://example.org/a.raw'}}}}}"
 	const locked = "galleries: {v: {locks: {frozen: {level: ReadOnly}}, images: {m: {mirror: {url: 'https://example.org/a.raw'}}}}}"
 	c := newCluster(t)
+	_, _, err := c.Identity.CreateToken(c.Operator, "spare", "", "")
+	c.Must(nil, err)
 	token, _, err := c.Identity.CreateToken(c.Operator, "job", "", "")
 	c.Must(nil, err)
 	c.connect(authn.With(t.Context(), authn.Principal{Name: "job", Token: token.ID}), "").apply(locked, false)
