@@ -98,7 +98,7 @@ func (h *Handler) receiveFile(w http.ResponseWriter, r *http.Request) (v1.Versio
 	return version, uploads, err
 }
 
-// planVersion checks a new version before its file is sent, and adds its id and the image's defaults.
+// planVersion checks a new version before its file is sent, and adds its id, its regions and its encryption set.
 func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error) {
 	ctx := r.Context()
 	ref, err := versionRef(r)
@@ -131,7 +131,8 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 	}
 
 	in.Disks = []v1.Disk{{LUN: gallery.LUNOS, Disk: uuid.NewString()}} // a placeholder
-	write := resource.Write{Group: resource.ScopeOf(ctx).Group, DryRun: true, DisksFromSource: true, UseDefaults: true}
+	write := resource.Write{Group: resource.ScopeOf(ctx).Group, DryRun: true, DisksFromSource: true, Inherit: true}
+	write.UseDefaults = !in.IgnoreDefaults
 	row, err := h.s.Galleries.UpdateVersion(ctx, ref, write, with(replaceVersion, in))
 	if err != nil {
 		return in, err
@@ -163,6 +164,8 @@ func parseFileQuery(query url.Values) (v v1.Version, o gallery.ImportOptions, er
 			}
 		case "excludeFromLatest":
 			v.ExcludeFromLatest, err = parseBool(value)
+		case "ignoreDefaults":
+			v.IgnoreDefaults, err = parseBool(value)
 		case "endOfLifeDate":
 			v.EndOfLife = new(time.Time)
 			if v.EndOfLife.UnmarshalText([]byte(value)) != nil {
@@ -181,7 +184,7 @@ func parseFileQuery(query url.Values) (v v1.Version, o gallery.ImportOptions, er
 			return v, o, &gallery.Error{
 				Kind: gallery.ErrInvalid,
 				Message: fmt.Sprintf("unknown parameter %.64q; use regions, "+
-					"location, encryptionSet, excludeFromLatest, endOfLifeDate, tag, checksum, member or asIs", name),
+					"location, encryptionSet, ignoreDefaults, excludeFromLatest, endOfLifeDate, tag, checksum, member or asIs", name),
 			}
 		}
 		if err != nil {
@@ -199,6 +202,9 @@ func parseBool(text string) (bool, error) {
 }
 
 func parseTargets(list string) (targets []v1.TargetRegion, err error) {
+	if n := strings.Count(list, ",") + 1; n > gallery.MaxTargetRegions {
+		return nil, fmt.Errorf("at most %d entries, got %d", gallery.MaxTargetRegions, n)
+	}
 	for item := range strings.SplitSeq(list, ",") {
 		name, rest, hasCount := strings.Cut(item, "=")
 		count, class, _ := strings.Cut(rest, "=")

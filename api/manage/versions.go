@@ -20,6 +20,7 @@ type VersionService interface {
 	Versions(context.Context, gallery.ImageRef) ([]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error)
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
+	PlanVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.VersionPlan, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
 	DiscardFailedImport(context.Context, gallery.VersionRef, resource.Write) error
 	// Pause pauses a version's replication in the given regions, or in all if there are none.
@@ -80,6 +81,7 @@ func (h *Handler) PutVersion(r *http.Request, in v1.Version) (out v1.Version, er
 		return out, err
 	}
 	write.UseDefaults = !in.IgnoreDefaults
+	write.Inherit = in.Inherit
 	write.MaybeCreateOnly = true
 	write.Revoked = in.CreateRevoked
 	write.Replaces = in.ReplacesImport

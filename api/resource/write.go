@@ -48,6 +48,8 @@ type Write struct {
 	Restore bool
 	// UseDefaults completes a new version from its image's defaults.
 	UseDefaults bool
+	// Inherit, with UseDefaults, takes the regions and the encryption set that are still open from the image's other versions.
+	Inherit bool
 	// MaybeCreateOnly says that the caller may have only the right to add versions. If the write turns out to change or
 	// restore an existing version, the service also checks the right to write that version.
 	MaybeCreateOnly bool

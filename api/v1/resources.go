@@ -79,6 +79,9 @@ type Version struct {
 	Encrypted     bool   `json:"encrypted,omitempty"` // read-only: all disks are encrypted
 
 	IgnoreDefaults bool `json:"ignoreDefaults,omitempty"` // write-only: do not complete a new version from its image's defaults
+	// Inherit is write-only: a new version takes the regions and the encryption set that neither the request nor the image's
+	// defaults name from the image's newest release. IgnoreDefaults overrides it.
+	Inherit bool `json:"inherit,omitempty"`
 	// CreateRevoked is write-only: the reason for which a new version starts out revoked. It needs cluster version 16.
 	CreateRevoked string `json:"createRevoked,omitempty" omitted:"for a version that is not revoked"`
 	// ReplacesImport is write-only: the etag of a replaceable import. The version is created in its place, and keeps the

@@ -35,16 +35,14 @@ const (
 
 // The steps that a program takes in its own way. Advice for an operator names a command in plain text.
 const (
-	ChooseDefinition  Term = "omit the flag, and choose the settings with loggia image create"
-	CreateDefinition  Term = "loggia image create %s --os-type %s --generation %s"
-	SetDefaultRegions Term = "loggia image update --default-regions"
-	RequireEncryption Term = "loggia image update --require-encryption"
-	UpdateVersion     Term = "loggia version update"
-	DeleteVersion     Term = "loggia version delete"
-	UndoRevocation    Term = "run loggia version revoke --undo"
-	AddDataDisk       Term = "--data-disk LUN=FILE"
-	ChooseContext     Term = "see loggia context --help"
-	PullWithoutSync   Term = "`loggia pull --no-sync`"
-	RedirectOutput    Term = "redirect the output of `loggia pull -o -`"
-	ChooseFormat      Term = "--format %s"
+	ChooseDefinition Term = "omit the flag, and choose the settings with loggia image create"
+	CreateDefinition Term = "loggia image create %s --os-type %s --generation %s"
+	UpdateVersion    Term = "loggia version update"
+	DeleteVersion    Term = "loggia version delete"
+	UndoRevocation   Term = "run loggia version revoke --undo"
+	AddDataDisk      Term = "--data-disk LUN=FILE"
+	ChooseContext    Term = "see loggia context --help"
+	PullWithoutSync  Term = "`loggia pull --no-sync`"
+	RedirectOutput   Term = "redirect the output of `loggia pull -o -`"
+	ChooseFormat     Term = "--format %s"
 )

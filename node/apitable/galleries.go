@@ -206,7 +206,7 @@ func (h Handlers) versions() []Route {
 			Action:  versionsType + "/write",
 			At:      authz.NewVersion,
 			Params: "file.regions file.location file.encryptionSet file.excludeFromLatest file.endOfLifeDate file.tag " +
-				"file.checksum file.member file.asIs",
+				"file.checksum file.member file.asIs file.ignoreDefaults",
 			Handler: custom(h.Manage.PublishFile, file, v1.Version{}),
 		},
 		{
@@ -275,6 +275,16 @@ func (h Handlers) versions() []Route {
 			Action:  versionsType + "/write",
 			At:      authz.Version,
 			Handler: jsonInOut(h.Manage.ResumeVersion),
+		},
+		{
+			Pattern:  "POST " + versionPath + "/plan",
+			ID:       "planVersion",
+			Summary:  "Get the regions and the encryption set of a new version",
+			Mode:     Read,
+			Action:   versionsType + "/write",
+			At:       authz.NewVersion,
+			NoChange: true,
+			Handler:  jsonInOut(h.Manage.PlanVersion),
 		},
 		{
 			Pattern:  "POST " + versionPath + "/estimate",

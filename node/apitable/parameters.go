@@ -137,6 +137,7 @@ var Parameters = map[string]Parameter{
 	"file.tag":               query("tag", text, "KEY=VALUE; repeatable"),
 	"file.checksum":          query("checksum", text, "sha256:HEX or sha512:HEX of the request body"),
 	"file.member":            query("member", text, "The disk's name in an archive"),
+	"file.ignoreDefaults":    query("ignoreDefaults", boolean, "Take nothing from the image's defaults or its other versions"),
 	"file.asIs":              query("asIs", boolean, "Do not unpack the file or check that it is a disk"),
 
 	"scope":         query("scope", text, "Resource id; includes everything below it"),

@@ -91,11 +91,11 @@ func (s *Encryption) DeleteEncryptionSet(ctx context.Context, ref gallery.Encryp
 }
 
 // CheckEncryptionSets checks that the caller may use the sets that a version names and did not name before.
-// The image's default set needs no right.
+// The image's default set, or else the inherited one, needs no right.
 func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVersion, before []gallery.DiskEncryption) error {
-	image := cmp.Or(s.o.State.View().Image(row.Ref.ImageRef), &gallery.Image{})
+	v := s.o.State.View()
 	for _, d := range row.Encryption {
-		if image.Defaults.UsesSet(d.Set) ||
+		if state.SetIsGiven(v, row.Ref, d.Set) ||
 			slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
 			continue
 		}

@@ -75,13 +75,6 @@ func (s *Galleries) checkDefaultSet(ctx context.Context, row, old *gallery.Image
 	return s.o.Access.Allowed(ctx, gallery.EncryptionSetType+"/read", set.Scope(), set.Scope())
 }
 
-// fillFromDefaults completes a new version from its image's defaults.
-func fillFromDefaults(ctx context.Context, v *state.View, row *gallery.ImageVersion) {
-	if image := v.Image(row.Ref.ImageRef); image != nil {
-		image.Defaults.Fill(row, resource.CallerOf(ctx).NameRegion())
-	}
-}
-
 // repeatsCreation reports whether writing row would leave the stored version as it is. It may retry a failed import.
 func repeatsCreation(row, old *gallery.ImageVersion) bool {
 	sameDisk := func(a, b gallery.VersionDisk) bool {

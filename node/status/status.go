@@ -167,6 +167,12 @@ func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, ag
 	return row, err
 }
 
+// offline reports whether a region has nodes, and all of them are down.
+func (b *Board) offline(v *state.View, region gallery.RegionName) bool {
+	nodes := v.Nodes(region)
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n *gallery.Node) bool { return !b.o.Roster.Missing(n.ID) })
+}
+
 // version describes a version with the live detail of its transfers.
 func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[gallery.ReplicaKey]detail) v1.VersionStatus {
 	regions := v.ObservedStatus(row)
@@ -200,6 +206,7 @@ func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[galle
 		for _, p := range r.Replicas {
 			rs.Replicas = append(rs.Replicas, b.o.Transfers.replica(v, p, luns[p.Key.Disk], live))
 		}
+		rs.Offline = r.State != gallery.ReplicaCompleted && b.offline(v, r.Region)
 		failedOtherwise := func(p v1.Replica) bool { return p.State == string(gallery.ReplicaFailed) && !p.Unavailable }
 		rs.Unavailable = r.State == gallery.ReplicaFailed && !slices.ContainsFunc(rs.Replicas, failedOtherwise)
 		out.Regions = append(out.Regions, rs)

@@ -183,12 +183,19 @@ func TestBundles(t *testing.T) {
 		hq.ok(t, "publish", data, "secret/os/1.0.0", "--encryption-set", "set")
 		hq.fails(t, 5, []string{"--allow-plaintext"}, "bundle", "create", "secret/os/1.0.0", "-o", at("secret"))
 		hq.ok(t, "bundle", "create", "secret/os/1.0.0", "-o", at("secret"), "--allow-plaintext")
-		site.run(t, "bundle", "import", at("secret"), "open/os/1.0.0").failed(0, "warning", "--encryption-set")
+		for _, flag := range []string{"--wait=all", "--no-defaults"} {
+			site.fails(t, 5, []string{"--encryption-set", "--allow-plaintext"}, "bundle", "import", at("secret"), "open/os/1.0.0", flag)
+		}
+		site.ok(t, "bundle", "import", at("secret"), "open/os/1.0.0", "--allow-plaintext")
 		site.ok(t, "encryption-set", "create", "set")
+		site.ok(t, "bundle", "import", at("secret"), "open/os/1.1.0", "--encryption-set", "set")
+		if v := read[v1.Version](t, site.user, "bundle", "import", at("secret"), "open/os/1.2.0"); !v.Encrypted {
+			t.Errorf("imported without the inherited set: %+v", v)
+		}
 		site.ok(t, "gallery", "create", "secret")
 		site.ok(t, "image", "create", "secret/os")
 		site.ok(t, "image", "update", "secret/os", "--require-encryption")
-		site.fails(t, 5, []string{"requires encryption"}, "bundle", "import", at("secret"))
+		site.fails(t, 5, []string{"requires encryption"}, "bundle", "import", at("secret"), "--allow-plaintext")
 		site.ok(t, "image", "update", "secret/os", "--default-encryption-set", "set")
 		if v := read[v1.Version](t, site.user, "bundle", "import", at("secret")); !v.Encrypted {
 			t.Errorf("imported as %+v", v)

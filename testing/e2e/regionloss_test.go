@@ -50,6 +50,10 @@ func TestRegionLoss(t *testing.T) {
 		}
 		s.at("b").fails(t, 6, []string{"timed out after"}, "wait", "g/i/2.0.0", "--timeout", "1s")
 	})
+	t.Run("an inherited region is not awaited", func(t *testing.T) {
+		s.at("b").ok(t, "publish", one, "g/heir/1.0.0", "--regions", "a,b", "--wait", "none")
+		s.at("b").says(t, "publish "+two+" g/heir/1.1.0", 0, "not waiting for the inherited region a, which is offline")
+	})
 	t.Run("another address is used", func(t *testing.T) {
 		s.with("LOGGIA_ADDRESS="+s.address("a")+","+s.address("c")).ok(t, "version", "show", "g/i/2.0.0")
 	})

@@ -39,10 +39,10 @@ func TestSafePublishing(t *testing.T) {
 		return `{"location": "a", ` + more + `"properties": {"storageProfile": {"source": {"id": "` + imageID + `/versions/1.1.0"}}}}`
 	}
 
-	t.Run("forgotten flags warn", func(t *testing.T) {
+	t.Run("a narrower version warns", func(t *testing.T) {
 		for _, more := range [][]string{{"--dry-run"}, nil} {
-			r := ci.run(t, append([]string{"publish", two, "g/i/1.1.0"}, more...)...)
-			for _, want := range []string{"will not be in b", "no data disk at LUN 0", "is not encrypted"} {
+			r := ci.run(t, append([]string{"publish", two, "g/i/1.1.0", "--no-defaults", "--regions", "a"}, more...)...)
+			for _, want := range []string{"will not be in b", "no data disk at LUN 0"} {
 				if r.code != 0 || !strings.Contains(r.err, want) {
 					t.Errorf("%s: exit %d, and no warning %q in %s", r.name(), r.code, want, r.err)
 				}

@@ -108,8 +108,9 @@ func (s *sim) importBundle(source version) {
 	if s.read(s.bundleReader(source, base, &data), source.content, v.regions[0]); data == nil {
 		return
 	}
-	o := bundling.ImportOptions{DropSignatures: true, // the number changes
-		Request: publish.Request{Version: v1.Version{Gallery: v.gallery, Image: v.image, Name: v.name, Location: v.regions[0]}}}
+	o := bundling.ImportOptions{AllowPlaintext: true, DropSignatures: true, // the number changes
+		Request: publish.Request{NoDefaults: true,
+			Version: v1.Version{Gallery: v.gallery, Image: v.image, Name: v.name, Location: v.regions[0]}}}
 	for _, region := range v.regions {
 		o.Request.Version.TargetRegions = append(o.Request.Version.TargetRegions, v1.TargetRegion{Name: region})
 	}

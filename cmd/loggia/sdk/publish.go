@@ -15,7 +15,8 @@ import (
 	transfer "loggia/transfer/publish"
 )
 
-// PublishOptions describe a new version. The image's defaults apply to what they leave empty.
+// PublishOptions describe a new version. Empty Regions and an empty EncryptionSet come from the image's defaults,
+// or else from its newest release.
 type PublishOptions struct {
 	Regions           []string       // each is REGION[=COUNT[=CLASS]]
 	DataDisks         map[int]string // the file for each LUN
@@ -26,7 +27,7 @@ type PublishOptions struct {
 
 	Location   string // the home region; by default, that of the connected node
 	Priority   string // of the replication: high, normal or low
-	NoDefaults bool   // ignore the image's default regions and default encryption set
+	NoDefaults bool   // take nothing from the image's defaults or its other versions
 
 	// Definition has the attributes that the image definition must have. A missing definition is created with them.
 	Definition Definition

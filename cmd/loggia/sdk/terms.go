@@ -36,14 +36,12 @@ var (
 		remedy.SHA256:            "PublishOptions.SHA256",
 		remedy.Tag:               "PublishOptions.Tags",
 
-		remedy.ChooseDefinition:  "leave it unset, and choose the settings with PublishOptions.Definition",
-		remedy.CreateDefinition:  "publish to %s with PublishOptions.Definition set to {OSType: %q, HyperVGeneration: %q}",
-		remedy.SetDefaultRegions: "Client.API().PatchImage and v1.ImagePatch.DefaultRegions",
-		remedy.RequireEncryption: "Client.API().PatchImage and v1.ImagePatch.RequireEncryption",
-		remedy.UpdateVersion:     "Client.API().PatchVersion",
-		remedy.DeleteVersion:     "Client.API().DeleteVersion",
-		remedy.UndoRevocation:    "call Client.API().UndoRevocation",
-		remedy.AddDataDisk:       "PublishOptions.DataDisks",
+		remedy.ChooseDefinition: "leave it unset, and choose the settings with PublishOptions.Definition",
+		remedy.CreateDefinition: "publish to %s with PublishOptions.Definition set to {OSType: %q, HyperVGeneration: %q}",
+		remedy.UpdateVersion:    "Client.API().PatchVersion",
+		remedy.DeleteVersion:    "Client.API().DeleteVersion",
+		remedy.UndoRevocation:   "call Client.API().UndoRevocation",
+		remedy.AddDataDisk:      "PublishOptions.DataDisks",
 	})
 	pullTerms = withConnectTerms(remedy.Words{
 		remedy.AsIs:      "PullOptions.SeedAsIs",

@@ -8,11 +8,10 @@ import (
 	"loggia/gallery"
 )
 
-// isInheritedSet reports whether target is a failed import whose successor keeps set. That needs no right on the set.
-func isInheritedSet(v *state.View, target string, set gallery.EncryptionSetRef) bool {
-	id, _ := armid.ParseID(target) // an invalid one names no version
+// isGivenSet reports whether target is a version for which a publisher needs no role on set.
+func isGivenSet(v *state.View, target string, set gallery.EncryptionSetRef) bool {
+	id, _ := armid.ParseID(target) // an invalid one names no image
 	ref, _ := gallery.ParseVersionRef(id.Subscription(), strings.Join(id.Names(), "/"))
-	failed := v.Version(ref)
-	return state.ReplaceableImport(v, failed) && strings.EqualFold(failed.Scope(), target) &&
-		strings.EqualFold(failed.EncryptionSetID(gallery.LUNOS), set.Scope())
+	image := v.Image(ref.ImageRef)
+	return image != nil && strings.EqualFold(image.Scope(), id.Parent().String()) && state.SetIsGiven(v, ref, set)
 }

@@ -97,7 +97,7 @@ export async function editDefaults(image) {
     verb: 'Save',
     fields: [
       fieldset('Regions', '', targetPicker(regions, targets)),
-      selectField('Encryption set', 'set', [['', 'None'], ...sets], image.defaultEncryptionSet),
+      selectField('Encryption set', 'set', [['', 'That of the newest release, if any'], ...sets], image.defaultEncryptionSet),
       checkbox('Refuse unencrypted versions', 'required', image.requireEncryption),
     ],
     command: (values) => cli('image', 'update', `${image.gallery}/${image.name}`,

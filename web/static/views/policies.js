@@ -22,8 +22,8 @@ export default async function policies(gallery, name) {
       imageHeader(image, can, 'Policies'), retentionNotice(retentionBlocked),
       !name.startsWith('@') && card('Defaults for new versions', can(imageAction(name, 'write')) && button('Edit defaults', () => editDefaults(image)),
         facts({
-          'Regions': image.defaultRegions ? nameList(image.defaultRegions.map(targetText), 20) : 'The publisher’s region',
-          'Encryption set': lastSegment(image.defaultEncryptionSet) || 'None',
+          'Regions': image.defaultRegions ? nameList(image.defaultRegions.map(targetText), 20) : 'Those of the newest release',
+          'Encryption set': lastSegment(image.defaultEncryptionSet) || 'That of the newest release, if any',
           'Unencrypted versions': image.requireEncryption ? 'Refused' : 'Allowed',
         })),
       retentionCard(image, retention, can), locksCard(image.id, await loadLocks(image.id, can), can),

@@ -24,20 +24,21 @@ async function newestVersion({ gallery, name }) {
 /** @param {Version} [previous] */
 const nextNumber = (previous) => previous?.name.replace(/\d+$/, (patch) => String(Number(patch) + 1)) ?? '1.0.0';
 
-/** The form starts from the image's defaults, or else from its newest version. @param {Definition} image @param {'file' | 'url'} source */
+/** The form starts from the settings that the cluster would give the version. @param {Definition} image @param {'file' | 'url'} source */
 export async function publish(image, source) {
   const [previous, names] = await Promise.all([newestVersion(image), regionNames()]);
   const here = session.user?.region ?? '';
-  const targets = image.defaultRegions ?? previous?.targetRegions ?? [{ name: here }];
+  /** @type {{location: string, targetRegions: Target[], encryptionSet?: string}} */
+  const { location: home, targetRegions: targets, encryptionSet: set } =
+    await v1(`${resourcePath(image.gallery, image.name, nextNumber(previous))}/plan`, { method: 'POST', body: {} });
   const regions = targetsFirst(targets, names);
-  const set = image.defaultEncryptionSet ?? previous?.encryptionSet;
   const sets = await encryptionSets(set);
   const plaintextAllowed = !image.defaultEncryptionSet && !image.requireEncryption;
 
   /** @param {Values} values @returns {Plan} */
   const planOf = (values) => {
     const picked = pickedTargets(regions, values);
-    const location = picked.some(({ name }) => name === here) ? here : picked[0]?.name;
+    const location = [home, here].find((region) => picked.some(({ name }) => name === region)) ?? picked[0]?.name;
     return { name: values.name, location, targets: picked, encryptionSet: values.set || undefined };
   };
   confirmAction({
@@ -61,7 +62,7 @@ export async function publish(image, source) {
       const plan = planOf(values);
       return cli(source === 'file' ? 'publish' : 'import', values.source || source.toUpperCase(), `${image.gallery}/${image.name}/${plan.name}`,
         `--regions=${plan.targets.map(targetText).join(',')}`, Boolean(plan.location) && plan.location !== here && `--location=${plan.location}`,
-        plan.encryptionSet !== image.defaultEncryptionSet && `--encryption-set=${plan.encryptionSet}`,
+        plan.encryptionSet !== set && (plan.encryptionSet ? `--encryption-set=${plan.encryptionSet}` : '--no-defaults'),
         values.checksum && `--checksum=${values.checksum}`, values.member && `--member=${values.member}`, ...tagFlags(values.tags),
         values.exclude && '--exclude-from-latest', values.asIs && '--as-is');
     },
@@ -99,7 +100,7 @@ function importURL(path, { location, targets, encryptionSet }, { source, checksu
 function sendFile(path, { location, targets, encryptionSet }, { checksum, member, asIs, exclude, tags }, { report, signal }) {
   const [file] = /** @type {HTMLInputElement} */ (byId('publish-file')).files ?? [];
   const settings = { location, regions: targets.map(targetText).join(','), encryptionSet, checksum, member,
-    asIs: asIs && 'true', excludeFromLatest: exclude && 'true' };
+    ignoreDefaults: !encryptionSet && 'true', asIs: asIs && 'true', excludeFromLatest: exclude && 'true' };
   const query = new URLSearchParams(Object.entries(settings).flatMap(([name, value]) => (value ? [[name, value]] : [])));
   tagLines(tags).forEach((tag) => query.append('tag', tag));
   const started = Date.now();

@@ -23,14 +23,15 @@ func importCommand(env *cli.Env) *cobra.Command {
 	var o publishcmd.Options
 	var verify trust.Options
 	var base string
-	var dropSignatures bool
+	var dropSignatures, allowPlaintext bool
 	cmd := &cobra.Command{
 		Use:   "import FILE [GALLERY/IMAGE/VERSION]",
 		Short: "Publish the version in a bundle",
 		Args:  cobra.RangeArgs(1, 2),
 		Long: `Verify a bundle, publish its version with its settings and signatures, and wait for replication. The
 default name is the one in the bundle. Use - to read standard input. A missing gallery or definition is
-created. The image's defaults, locks and quotas apply as they do to loggia publish.
+created. Regions, encryption, locks and quotas apply as they do to loggia publish. A version that was
+encrypted in its own cluster needs an encryption set here too, or --allow-plaintext.
 
 A bundle with a base needs that content in this cluster. Importing a bundle again changes nothing.`,
 		Example: `  loggia bundle import debian.bundle --verify-key pub.pem
@@ -43,6 +44,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 	f.StringVar(&o.Priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that holds the bundle's base (default: search the image, and the base's name)")
 	f.BoolVar(&dropSignatures, "drop-signatures", false, "do not attach the signatures; needed to change a signed version's number")
+	f.BoolVar(&allowPlaintext, "allow-plaintext", false, "accept that a version that was encrypted gets no encryption set here")
 	input.AddTrustFlags(cmd, &verify)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
 		var n []string
@@ -71,7 +73,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		if err := verifyBundle(env.UI, b, verify, signing.Name{Gallery: n[0], Image: n[1], Version: n[2]}); err != nil {
 			return err
 		}
-		options := bundling.ImportOptions{Request: request, DropSignatures: dropSignatures}
+		options := bundling.ImportOptions{Request: request, DropSignatures: dropSignatures, AllowPlaintext: allowPlaintext}
 		if b.Base == "" && base != "" {
 			env.UI.Warn("the bundle is complete, so --base is not used")
 		} else if options.Base, err = resolveBase(cmd, cl, base, ""); err != nil {
@@ -86,7 +88,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		} else {
 			publish.ReportDurable(env.UI, cl, strings.Join(n, "/"), v)
 		}
-		return statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal)
+		return statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal.Inheriting(v.InheritedRegions))
 	})
 	return cmd
 }

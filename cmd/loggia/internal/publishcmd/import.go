@@ -193,7 +193,7 @@ func awaitCreated(ctx context.Context, env *cli.Env, cl *client.Client, v publis
 	if v.Existed && len(v.Imports) == 0 {
 		publish.ReportDurable(env.UI, cl, v.Gallery+"/"+v.Image+"/"+v.Name, v)
 	}
-	if err := statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal); err != nil {
+	if err := statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal.Inheriting(v.InheritedRegions)); err != nil {
 		return err
 	}
 	return publish.New(env.UI, cl).CheckNotReplaced(ctx, v)

@@ -53,12 +53,14 @@ type Options struct {
 func (o *Options) AddFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringSliceVar(&o.Regions, "regions", nil,
-		"target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
-	f.BoolVar(&o.noDefaults, "no-defaults", false, "ignore the image's default regions and default encryption set")
+		"target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or else those of its newest release)")
+	f.BoolVar(&o.noDefaults, "no-defaults", false, "take no regions and no encryption set from the image's defaults or its other versions")
 	f.BoolVar(&o.failIfExists, "fail-if-exists", false, "exit with 5 if the version exists, even with the same content")
-	f.StringVar(&o.Wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	f.StringVar(&o.Wait, "wait", "all",
+		"regions to wait for: local, a number, all or none; without the flag, inherited ones that are offline or paused are left out")
 	f.BoolVar(&o.Exclude, "exclude-from-latest", false, "skip this version when resolving latest")
-	f.String("encryption-set", "", "encrypt the disks in all regions with this encryption set (name or resource id)")
+	f.String("encryption-set", "",
+		"name or resource id of the set that encrypts the disks (default: the image's default set, or else that of its newest release)")
 }
 
 func Publish(env *cli.Env) *cobra.Command {
@@ -70,7 +72,8 @@ func Publish(env *cli.Env) *cobra.Command {
 		Long: `Publish a disk image as a version and wait until it is replicated. Only data that the base versions lack
 is sent. A missing gallery is created, and so is a missing image definition: as an OVA declares it, with the
 generation V1 for a BIOS disk, and otherwise as Linux, Generalized, V2, x64. Create it first for other
-settings. The image's defaults (loggia image update) apply where flags are absent.
+settings. Regions and an encryption set that no flag names come from the image's defaults (loggia image
+update), or else from its newest release.
 
 ` + imagefile.FormatsHelp + ` Use - to read standard input.
 An OVA with several disks becomes an OS disk and data disks.
@@ -138,6 +141,7 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 		return r, g, err
 	}
 	g.Named = v.TargetRegions
+	g.Default = !cmd.Flags().Changed("wait")
 
 	if cmd.Flag("encryption-set") != nil {
 		if v.EncryptionSet, err = encryptionSetFlag(conn, cmd, cl); err != nil {
@@ -165,7 +169,7 @@ func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		return err
 	}
 	publish.ReportDurable(ui, cl, r.Version.Gallery+"/"+r.Version.Image+"/"+r.Version.Name, v)
-	return statuscmd.WaitAndPrint(ctx, ui, cl, v.Version, g)
+	return statuscmd.WaitAndPrint(ctx, ui, cl, v.Version, g.Inheriting(v.InheritedRegions))
 }
 
 // OpenSources opens the disks of an image and the values of --data-disk. The OS disk comes first.

@@ -28,6 +28,8 @@ type ImportOptions struct {
 	// Base is the version that holds the bundle's base. If it is nil, Import looks for one.
 	Base           *v1.Version
 	DropSignatures bool
+	// AllowPlaintext accepts that a version that was encrypted in its own cluster gets no encryption set.
+	AllowPlaintext bool
 }
 
 // Import verifies the whole bundle, and then publishes it and attaches its signatures. p.Warn must be set.
@@ -50,7 +52,10 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 	if err == nil && !publish.FailedImport(have) {
 		err = b.addSourcesOfExisting(ctx, cl, &r, have, o.Base)
 	} else if err == nil || errors.Is(err, gallery.ErrNotFound) {
-		b.addSettings(&r, p.Warn)
+		b.addSettings(&r)
+		if b.Encrypted && !o.AllowPlaintext {
+			b.requireEncryption(&r)
+		}
 		err = b.addSources(ctx, cl, &r, o.Base)
 	}
 	if err == nil {
@@ -142,7 +147,7 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 }
 
 // addSettings applies the bundle's settings to a new version.
-func (b *Bundle) addSettings(r *publish.Request, warn func(string)) {
+func (b *Bundle) addSettings(r *publish.Request) {
 	tags := map[string]string{}
 	for key, value := range b.Settings.Tags {
 		overridden := func(k string) bool { return strings.EqualFold(k, key) }
@@ -155,10 +160,19 @@ func (b *Bundle) addSettings(r *publish.Request, warn func(string)) {
 	r.Version.EndOfLife = b.Settings.EndOfLife
 	r.SHA256 = b.Settings.SHA256
 	r.Version.ExcludeFromLatest = r.Version.ExcludeFromLatest || b.Settings.ExcludeFromLatest
+}
+
+// requireEncryption makes the request fail if the cluster would store the new version in plain text.
+func (b *Bundle) requireEncryption(r *publish.Request) {
 	validate := r.Validate
 	r.Validate = func(v v1.Version) error {
-		if b.Encrypted && v.EncryptionSet == "" {
-			warn(b.Name + " is encrypted in its own cluster, but not here; use --encryption-set to encrypt it")
+		if v.EncryptionSet == "" {
+			return &gallery.Error{
+				Kind:     gallery.ErrNotAllowed,
+				Resource: b.Name,
+				Message: "is encrypted in its own cluster, and would be stored in plain text here, so nothing was sent; " +
+					"add --encryption-set, or --allow-plaintext",
+			}
 		}
 		if validate == nil {
 			return nil

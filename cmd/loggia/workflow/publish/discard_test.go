@@ -13,7 +13,7 @@ func TestOlderClusterNeedsEachSettingNamed(t *testing.T) {
 		TargetRegions: []v1.TargetRegion{{Name: "east", ReplicaCount: 2, ExcludeFromLatest: new(true)}},
 		Imports:       []v1.Import{{Reason: "SourceMissing"}}, ETag: "7",
 	}
-	bare := Request{}.inheriting(&failed).withDefaults(v1.Image{}, "west")
+	bare := Request{}.inheriting(&failed, "west").Version
 	if bare.ReplacesImport != "" || bare.Location != "east" || targetIn(bare, "east").ReplicaCount != 2 {
 		t.Errorf("the request is %+v", bare)
 	}
@@ -22,7 +22,7 @@ func TestOlderClusterNeedsEachSettingNamed(t *testing.T) {
 		t.Errorf("lost %q, want %q", got, want)
 	}
 	named := Request{Version: v1.Version{EncryptionSet: "other", Priority: "high", Tags: failed.Tags, ExcludeFromLatest: true}}
-	if got := lostSettings(failed, named.inheriting(&failed).Version); got != nil {
+	if got := lostSettings(failed, named.inheriting(&failed, "west").Version); got != nil {
 		t.Errorf("lost %q, although all are named", got)
 	}
 }

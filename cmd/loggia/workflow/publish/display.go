@@ -21,6 +21,7 @@ func New(log progress.Log, cl *client.Client) Publisher {
 		Client:  cl,
 		Warn:    func(message string) { log.Warnf("%s", message) },
 		Created: func(message string) { log.Notef("%s", message) },
+		Note:    func(message string) { log.Notef("%s", message) },
 		Waiting: func(what string) (done func()) {
 			log.Notef("%s", what)
 			return progress.Waiting(log.Display(), "waiting")
@@ -85,20 +86,23 @@ func (u uploadBar) Done(result transfer.Result, err error) {
 	}
 }
 
-// ReportDurable logs where a published version is stored. That is usually its home region, but may be another one
-// after a failover or the loss of a region.
+// ReportDurable logs where a published version is stored. That is the region that has received its upload, which need
+// not be its home region.
 func ReportDurable(log progress.Log, cl *client.Client, name string, v Result) {
 	if v.Cured {
 		log.Notef("%s is repaired", name)
 	}
-	switch home := v.Location; {
-	case v.Existed && len(v.ReadableIn) == 0:
-		log.Notef("%s already exists with this content, and is still being replicated", name)
-	case v.Existed && !slices.Contains(v.ReadableIn, home):
-		log.Notef("%s is durable in %s", name, strings.Join(v.ReadableIn, ", "))
-	case !v.Existed && cl.AwayFrom() == home && home != "":
-		log.Notef("%s is durable at %s; region %s is unavailable, and gets it on its return", name, cl.Address(), home)
-	default:
+	home, stored := v.Location, strings.Join(v.ReadableIn, ", ")
+	switch {
+	case slices.Contains(v.ReadableIn, home):
 		log.Notef("%s is durable in %s", name, home)
+	case stored == "" && v.Existed:
+		log.Notef("%s already exists with this content, and is still being replicated", name)
+	case stored == "":
+		log.Notef("%s is durable, and is still being replicated", name)
+	case !v.Existed && cl.AwayFrom() == home:
+		log.Notef("%s is durable in %s; region %s is unavailable, and gets it on its return", name, stored, home)
+	default:
+		log.Notef("%s is durable in %s", name, stored)
 	}
 }

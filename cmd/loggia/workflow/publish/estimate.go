@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,17 +36,16 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		return p.EstimateUpdate(ctx, *have, v1.VersionPatch{})
 	}
 
-	image, err := p.storedDefinition(ctx, v)
+	found, err := p.lookUp(ctx, r)
 	if err != nil {
 		return v1.Estimate{}, err
 	}
-	me, err := p.Client.Me(ctx)
+	pl, err := p.complete(ctx, r, found)
 	if err != nil {
 		return v1.Estimate{}, err
 	}
-
-	v = r.inheriting(have).withDefaults(image, cmp.Or(p.Client.AwayFrom(), me.Region))
-	if err := p.review(ctx, r, v, image); err != nil {
+	v = pl.version
+	if err := p.review(ctx, r, pl); err != nil {
 		return v1.Estimate{}, err
 	}
 	if have != nil {

@@ -30,7 +30,7 @@ func replaceable(have *v1.Version) bool {
 
 // inheriting completes a request that replaces a failed import with those of its settings that the uploads and the early
 // checks need. The cluster keeps the others. have may be any version, or nil.
-func (r Request) inheriting(have *v1.Version) Request {
+func (r Request) inheriting(have *v1.Version, connected string) Request {
 	if have == nil || !FailedImport(*have) {
 		return r
 	}
@@ -47,12 +47,12 @@ func (r Request) inheriting(have *v1.Version) Request {
 		for _, t := range have.TargetRegions {
 			v.TargetRegions = append(v.TargetRegions, v1.TargetRegion{Name: t.Name})
 		}
-		v.Location = cmp.Or(v.Location, targetIn(*have, have.Location).Name, have.TargetRegions[0].Name)
+		v.Location = cmp.Or(v.Location, homeAfter(*have, *v, connected), have.TargetRegions[0].Name)
 		if targetIn(*v, v.Location).Name == "" {
 			v.TargetRegions = append(v.TargetRegions, v1.TargetRegion{Name: v.Location})
 		}
 	}
-	v.Location = cmp.Or(v.Location, targetIn(*v, have.Location).Name)
+	v.Location = cmp.Or(v.Location, homeAfter(*have, *v, connected))
 	for i, t := range v.TargetRegions {
 		was := targetIn(*have, t.Name)
 		v.TargetRegions[i].ReplicaCount = cmp.Or(t.ReplicaCount, was.ReplicaCount)
@@ -62,6 +62,17 @@ func (r Request) inheriting(have *v1.Version) Request {
 		}
 	}
 	return r
+}
+
+// homeAfter chooses the home region among the targets of v, which replaces a failed import, or returns "". As for any
+// new version, the connected region comes first: the earlier home may only be where the failed job was connected. An
+// encrypted version keeps its home, which selects its keys.
+func homeAfter(failed, v v1.Version, connected string) string {
+	earlier := targetIn(v, failed.Location).Name
+	if failed.Encrypted && earlier != "" {
+		return earlier
+	}
+	return cmp.Or(targetIn(v, connected).Name, earlier)
 }
 
 // liftsExclusion reports whether r explicitly undoes a failed import's exclusion from latest.

@@ -14,31 +14,37 @@ import (
 	"loggia/gallery"
 )
 
-// plan is a valid request, completed with the defaults.
+// plan is a valid request, completed by the cluster.
 type plan struct {
 	lookups
 	version v1.Version
 	upload  v1.UploadRequest // ensure adds the target
+	// inheritsRegions says that neither the request nor the image's defaults name the regions, and other versions do.
+	inheritsRegions bool
 }
 
-// prepare applies the defaults and checks the rules that hold whether or not the version exists. It writes nothing.
+// prepare completes a request and checks the rules that hold whether or not the version exists. It writes nothing.
 func (p Publisher) prepare(ctx context.Context, r Request) (plan, error) {
-	found, err := p.lookUp(ctx, r.Version)
+	found, err := p.lookUp(ctx, r)
 	if err == nil && p.Client.StateAge() > 0 { // a node without a leader has responded; the client now demands a newer state
-		found, err = p.lookUp(ctx, r.Version)
+		found, err = p.lookUp(ctx, r)
 	}
 	if err != nil {
 		return plan{}, err
 	}
+	pl, err := p.complete(ctx, r, found)
+	if err != nil {
+		return plan{}, err
+	}
 
-	v := r.inheriting(found.existing).withDefaults(found.image, cmp.Or(p.Client.AwayFrom(), found.connected))
+	v := pl.version
 	err = cmp.Or(checkTargets(v, found.regions), checkVersion(v, r.Sources), checkAppSizes(v, r.Sources),
 		checkDefinition(r.definition()))
 	if err == nil && r.Validate != nil {
 		err = r.Validate(v)
 	}
-	upload := v1.UploadRequest{Base: r.Bases, EncryptionSet: v.EncryptionSet, Location: otherThan(found.connected, v.Location)}
-	return plan{lookups: found, version: v, upload: upload}, err
+	pl.upload = v1.UploadRequest{Base: r.Bases, EncryptionSet: v.EncryptionSet, Location: otherThan(found.connected, v.Location)}
+	return pl, err
 }
 
 // admit checks the rules for a new version, and only then creates its gallery and definition if they are missing. They
@@ -58,7 +64,7 @@ func (p Publisher) admit(ctx context.Context, r Request, pl plan) (id string, er
 			return "", err
 		}
 	}
-	if err := p.review(ctx, r, v, pl.image); err != nil {
+	if err := p.review(ctx, r, pl); err != nil {
 		return "", err
 	}
 
@@ -74,23 +80,26 @@ type lookups struct {
 	connected string // the region of the node
 	regions   []v1.Region
 	image     v1.Image
-	existing  *v1.Version // nil if the version is missing
+	existing  *v1.Version     // nil if the version is missing
+	planned   *v1.VersionPlan // see requestPlan
 }
 
-// lookUp sends its requests at once, which saves 2 round trips. The upload then uses their connections.
-func (p Publisher) lookUp(ctx context.Context, v v1.Version) (found lookups, err error) {
+// lookUp sends its requests at once, which saves 3 round trips. The upload then uses their connections.
+func (p Publisher) lookUp(ctx context.Context, r Request) (found lookups, err error) {
+	v := r.Version
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var imageErr, versionErr error
+	var imageErr, versionErr, planErr error
 	var requests sync.WaitGroup
 	requests.Go(func() { found.image, imageErr = p.storedDefinition(ctx, v) })
 	requests.Go(func() { found.existing, versionErr = ifExists(p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")) })
+	requests.Go(func() { found.planned, planErr = p.requestPlan(ctx, v, r.NoDefaults) })
 	found.connected, found.regions, err = p.regions(ctx, "publish")
 	if err != nil {
 		cancel() // the others may wait for a leader
 	}
 	requests.Wait()
-	return found, cmp.Or(err, imageErr, versionErr)
+	return found, cmp.Or(err, imageErr, versionErr, planErr)
 }
 
 // ifExists turns the response for a missing version into nil.

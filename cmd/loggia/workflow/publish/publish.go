@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"loggia/agent/localimage"
 	"loggia/api/client"
@@ -29,14 +30,16 @@ type Publisher struct {
 	Words remedy.Words
 	// Created, if set, is told of each gallery and definition that is created because it was missing.
 	Created func(message string)
+	// Note, if set, is told what a new version inherits.
+	Note func(message string)
 	// Waiting, if set, is called when a long wait for the cluster begins. Its result is called when the wait ends.
 	Waiting func(what string) (done func())
 }
 
 // Request describes the version to create. No method changes it.
 type Request struct {
-	// Version has no disks. It is completed from the image's defaults, unless NoDefaults is set. Then its home region
-	// defaults to the connected node's, and its targets to the home region.
+	// Version has no disks. The cluster completes it from the image's defaults and its newest release, unless NoDefaults
+	// is set. Then its home region defaults to the connected node's, and its targets to the home region.
 	Version    v1.Version
 	NoDefaults bool
 	// FailIfExists refuses every repeat. A failed import can still be retried or replaced.
@@ -84,9 +87,11 @@ type Result struct {
 	v1.Version
 	Existed bool
 	Cured   bool // it existed, but was damaged or lost
-	// ReadableIn lists the regions that can read the version, if it already existed. It is empty while the first region
-	// is still receiving the version.
+	// ReadableIn lists the regions that can read the version if it already existed, and otherwise those that have received
+	// its uploads. It is empty while the first region is still receiving the version.
 	ReadableIn []string
+	// InheritedRegions are the target regions that neither the request nor the image's defaults have named.
+	InheritedRegions []string
 
 	checksum string // that an import has requested; responses omit it
 }
@@ -98,7 +103,11 @@ func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
 	var release func()
 	r.Sources, release = reserveUploads(r.Sources, nameOf(r.Version))
 	defer release()
-	result, err := p.ensure(ctx, r, fromDisks{p, r})
+	from := &fromDisks{Publisher: p, request: r}
+	result, err := p.ensure(ctx, r, from)
+	if !result.Existed {
+		result.ReadableIn = from.receivers
+	}
 	if err != nil || !r.ReadBack {
 		return result, err
 	}
@@ -108,22 +117,23 @@ func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
 // fromDisks is the origin of a version whose disks this process uploads.
 type fromDisks struct {
 	Publisher
-	request Request
+	request   Request
+	receivers []string // the regions that have received the uploads
 }
 
-func (o fromDisks) create(ctx context.Context, pl plan) (v1.Version, error) {
+func (o *fromDisks) create(ctx context.Context, pl plan) (v1.Version, error) {
 	if err := o.discardFailedImport(ctx, pl, o.request.Sources...); err != nil {
 		return pl.version, err
 	}
 	o.checkFirmware(ctx, o.request)
-	v, err := o.uploadAndWrite(ctx, pl.version, pl.upload, o.request)
+	v, err := o.uploadAndWrite(ctx, pl.version, pl.upload)
 	if err == nil {
 		o.forgetUploads(pl)
 	}
 	return v, err
 }
 
-func (o fromDisks) repeat(ctx context.Context, pl plan) (Result, error) {
+func (o *fromDisks) repeat(ctx context.Context, pl plan) (Result, error) {
 	if err := o.checkSameDisks(ctx, *pl.existing, o.request); err != nil {
 		return Result{}, err
 	}
@@ -134,15 +144,16 @@ func (o fromDisks) repeat(ctx context.Context, pl plan) (Result, error) {
 	return result, err
 }
 
-func (o fromDisks) forgetUploads(pl plan) {
+func (o *fromDisks) forgetUploads(pl plan) {
 	for _, s := range o.request.Sources {
 		forgetUpload(s, pl.upload.Target+pl.upload.EncryptionSet)
 	}
 }
 
 // uploadAndWrite uploads the sources for the prepared version v, and writes it.
-func (p Publisher) uploadAndWrite(ctx context.Context, v v1.Version, request v1.UploadRequest,
-	r Request) (_ v1.Version, err error) {
+func (o *fromDisks) uploadAndWrite(ctx context.Context, v v1.Version, request v1.UploadRequest) (_ v1.Version, err error) {
+	p, r := o.Publisher, o.request
+	o.receivers = nil
 	var uploads []string
 	defer func() { p.discardIfRefused(ctx, err, uploads...) }()
 	if v.App != nil {
@@ -161,6 +172,9 @@ func (p Publisher) uploadAndWrite(ctx context.Context, v v1.Version, request v1.
 				Resource: s.Path,
 				Message:  fmt.Sprintf("its content has the digest %s instead of %s, so no version was created", done.Root, s.Root),
 			}
+		}
+		if !slices.Contains(o.receivers, done.Region) {
+			o.receivers = append(o.receivers, done.Region)
 		}
 		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk, HostCaching: s.HostCaching})
 	}

@@ -35,6 +35,7 @@ func (p Publisher) ensure(ctx context.Context, r Request, from origin) (Result, 
 			return Result{}, err
 		}
 		result, err := p.createOrRepeat(ctx, r, pl, from)
+		result.InheritedRegions = pl.inheritedRegions(r, result.Version)
 		if err == nil && pl.existing != nil && !r.AllowLeft {
 			return result, p.CheckNotLeft(ctx, result)
 		}

@@ -22,6 +22,20 @@ type Goal struct {
 	// Named are the target regions that the caller's write has named. The wait fails if the version loses one of them,
 	// even one that the goal does not need. If it is empty, All stands for the regions at the start of the wait.
 	Named []v1.TargetRegion
+
+	// Default says that the user has not chosen the goal.
+	Default bool
+	// Optional are regions that All leaves out while they are offline or paused.
+	Optional []string
+}
+
+// Inheriting returns the goal for a version that has inherited some regions. Nobody has asked for those, so the default
+// goal does not wait for an outage of theirs to end.
+func (g Goal) Inheriting(regions []string) Goal {
+	if g.Default {
+		g.Optional = regions
+	}
+	return g
 }
 
 // Waits reports whether the goal asks for any region.
@@ -46,11 +60,12 @@ type requirement struct {
 	kept     []string // must stay targets
 	count    int      // so many regions must be complete
 	all      bool     // regions that are added during the wait must be complete, too
+	optional []string // need not be complete while they are offline or paused
 	readBack bool     // no replica may be waiting for its read-back
 }
 
 func (g Goal) requirement(v v1.Version) requirement {
-	r := requirement{count: max(g.Count, 1), all: g.All, readBack: !g.Home, kept: targetNames(g.Named)}
+	r := requirement{count: max(g.Count, 1), all: g.All, readBack: !g.Home, kept: targetNames(g.Named), optional: g.Optional}
 	for _, region := range g.Regions {
 		r.complete = append(r.complete, string(gallery.NormalizeRegion(region)))
 	}
@@ -86,7 +101,32 @@ func (r requirement) met(s v1.VersionStatus) bool {
 		return false
 	}
 	done := regionsIn(s, "Completed")
-	return len(without(r.complete, done)) == 0 && len(done) >= r.count && (!r.all || len(done) == len(s.Regions))
+	settled := len(done) + len(r.leftOut(s))
+	return len(without(r.complete, done)) == 0 && settled >= r.count && (!r.all || settled == len(s.Regions))
+}
+
+// leftOut returns the optional regions that are offline or paused. There are none before the cluster has the disks.
+func (r requirement) leftOut(s v1.VersionStatus) (regions []v1.RegionStatus) {
+	if len(s.Imports) > 0 {
+		return nil
+	}
+	for _, region := range s.Regions {
+		paused := slices.ContainsFunc(region.Replicas, func(p v1.Replica) bool { return p.Paused != nil })
+		if region.State != "Completed" && (region.Offline || paused) && slices.Contains(r.optional, region.Region) {
+			regions = append(regions, region)
+		}
+	}
+	return regions
+}
+
+// failedForGood returns the regions that have failed, once no other region is worth waiting for.
+func (r requirement) failedForGood(s v1.VersionStatus) []string {
+	awaited := without(regionsIn(s, ""), regionsIn(s, "Completed"))
+	awaited = without(awaited, regionsIn(v1.VersionStatus{Regions: r.leftOut(s)}, ""))
+	if len(without(awaited, regionsIn(s, "Failed"))) > 0 {
+		return nil
+	}
+	return awaited
 }
 
 // regionsIn returns the regions that have a state, or all regions if it is empty.

@@ -74,8 +74,7 @@ func Wait(ctx context.Context, cl *client.Client, v v1.Version, g Goal, o Option
 		if want.met(last) {
 			return errReached
 		}
-		failed := regionsIn(last, "Failed")
-		if len(failed) > 0 && !o.ThroughFailures && len(failed)+len(regionsIn(last, "Completed")) == len(last.Regions) {
+		if failed := want.failedForGood(last); len(failed) > 0 && !o.ThroughFailures {
 			if publish.Damaged(last) {
 				return fmt.Errorf("%w: %s is %w in %s; publish it again to repair it (see loggia status %[2]s)", clierr.ErrSomeFailed,
 					nameOf(v), ErrDamaged, printable.Abridge(failed, MaxRegionLines))
@@ -87,9 +86,22 @@ func Wait(ctx context.Context, cl *client.Client, v v1.Version, g Goal, o Option
 	})
 
 	if errors.Is(err, errReached) {
+		board.Close()
+		warnOfLeftOut(o.Log, nameOf(v), want.leftOut(last))
 		return last, nil
 	}
 	return last, exit.StoppedWaiting(ctx, err, "replication continues (see loggia status "+nameOf(v)+")")
+}
+
+func warnOfLeftOut(log progress.Log, version string, regions []v1.RegionStatus) {
+	for _, r := range regions {
+		cause := "paused"
+		if r.Offline {
+			cause = "offline"
+		}
+		log.Warnf("not waiting for the inherited region %s, which is %s; it gets %s later (see loggia wait %[3]s)",
+			r.Region, cause, version)
+	}
 }
 
 // confirmLoss fails if the version really lacks a region that its status lacks. The status may come from a node that
