@@ -67,22 +67,25 @@ func (n *Node) assemble() error {
 		"inquiry":           func(ctx context.Context) error { return n.roster.Inquire(ctx, n.peers) },
 		"hash":              n.checkStateHashes,
 		"report":            n.reportSelf,
-		"health":            machineHealth{node: n, backups: p.backups}.report,
+		"floor":             n.floor.watch,
+		"catching up":       n.afterBootstrap(p.region.catchUp),
+		"health":            n.floor.after(machineHealth{node: n, backups: p.backups}.report),
 		"problems":          n.monitor.Run,
 		"link tests":        n.progress.testLinks,
 		"version hold":      n.warnOfLateHold,
 		"activity log":      n.activity.Run,
-		"activity recorder": n.recorder.Run,
-		"download counts":   n.downloads.Run,
-		"uploads":           p.region.uploads.Run,
-		"hosts":             n.fleet.Run,
+		"activity recorder": n.floor.after(n.recorder.Run),
+		"download counts":   n.floor.after(n.downloads.Run),
+		"uploads":           n.floor.after(p.region.uploads.Run),
+		"hosts":             n.floor.after(n.fleet.Run),
+		"upkeep":            n.afterHistoryCheck(func(ctx context.Context) error { return n.lead(ctx, p) }),
 	}
 	for name, loop := range n.controllers(p) {
-		loops[name] = n.afterHistoryCheck(loop)
+		loops[name] = n.floor.after(n.afterHistoryCheck(loop))
 	}
 	loops["impairment"] = func(ctx context.Context) error { return n.advertiseImpairment(ctx, p.region.repos) }
 	for name, loop := range p.region.loops() {
-		loops[name] = n.afterBootstrap(loop)
+		loops[name] = n.floor.after(n.afterBootstrap(loop))
 	}
 	n.background(loops)
 	return nil

@@ -59,7 +59,6 @@ func (n *Node) controllers(p *parts) map[string]func(context.Context) error {
 		"backup exposure": n.afterBootstrap(p.exposure.Run),
 		"feed digests":    n.afterBootstrap(feedDigests.Run),
 		"mirrors":         n.afterBootstrap(mirrorChecks.Run),
-		"upkeep":          func(ctx context.Context) error { return n.lead(ctx, p) },
 	}
 }
 
@@ -93,7 +92,7 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 
 	handover := &links.Handover{Table: n.links, Raft: leadership{n}, Log: n.logger("raft")}
 
-	return n.raft.raft.Lead(ctx, n.followingClusterTime(func(ctx context.Context) error {
+	serving := n.followingClusterTime(func(ctx context.Context) error {
 		if err := n.dir.Check(n.id, n.machine.View().Cluster()); err != nil { // the tasks seal keys with the cluster secret
 			return err
 		}
@@ -107,7 +106,15 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		g.Go(func() error { return n.fleet.Lead(ctx) })
 		g.Go(func() error { return handover.Lead(ctx) })
 		return g.Wait()
-	}))
+	})
+	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
+		if n.floor.below() {
+			if err := tasks.RaiseToFloor(ctx); err != nil {
+				return err
+			}
+		}
+		return serving(ctx)
+	})
 }
 
 // members implements leader.Members.

@@ -35,6 +35,8 @@ func (h requestHold) Admit(ctx context.Context) error {
 	return h.n.history.Admit(ctx)
 }
 
+func (h requestHold) BelowFloor() error { return h.n.floor.refusal() }
+
 func (h requestHold) HeldBySplit() bool { return h.n.history.HeldBySplit() }
 
 // diskSpeed reports a data disk that does not respond, and a slow one of the leader, for which every write waits.

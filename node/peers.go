@@ -10,6 +10,7 @@ import (
 	"loggia/api/peer"
 	v1 "loggia/api/v1"
 	"loggia/cluster/consensus"
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
@@ -78,7 +79,9 @@ func (p *peerService) ExchangeLinks(from gallery.NodeID, in peer.LinkExchange) p
 	return p.n.roster.Exchange(from, in)
 }
 
-func (p *peerService) Understands() uint32 { return p.n.versionLimit() }
+func (p *peerService) Versions() peer.Versions {
+	return peer.Versions{Newest: p.n.versionLimit(), Floor: command.FloorVersion}
+}
 
 func (p *peerService) ReadIndex(ctx context.Context) (uint64, error) {
 	defer p.expedite(ctx)

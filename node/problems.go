@@ -32,6 +32,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			&n.files,
 			&n.dispute,
 			heldState{n},
+			&n.floor,
 			p.exposure,
 			p.region.keys,
 			p.region.manager,

@@ -102,11 +102,10 @@ func (n *Node) newRegional(
 	return r, nil
 }
 
-// loops returns the loops that start once the node is a member of a cluster.
+// loops returns the loops that start once the node is a member of a cluster that it can serve.
 func (r *regional) loops() map[string]func(context.Context) error {
 	pruner := &stores.Pruner{Repos: r.repos, State: r.n.machine, Reads: r.n.reads, Log: r.n.logger("stores")}
 	return map[string]func(context.Context) error{
-		"catching up":     r.catchUp,
 		"freshness":       func(ctx context.Context) error { return r.n.reads.KeepFresh(ctx, r.n.tightestMaxStale) },
 		"encryption keys": r.keys.Run,
 		"stores":          r.manager.Run,

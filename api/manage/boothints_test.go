@@ -7,8 +7,6 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
-	"loggia/testing/harness/memservice"
 )
 
 const hintedVersion = "/galleries/g/images/i/versions/1.0.0"
@@ -56,12 +54,4 @@ func TestBootHintRoutes(t *testing.T) {
 	reader(200, "GET "+hints, "", "AQAB") // for loggia version show; no data can be read
 	writer(204, "DELETE "+hints, "")
 	reader(200, "GET "+hints, "", `"value":[]`)
-}
-
-func TestBootHintsBeforeTheUpgrade(t *testing.T) {
-	c := memservice.NewAt(t, feature.BootHints-1)
-	f := hostsFixture{Cluster: c, t: t, operator: newCaller(c.Operator, t, c)}
-	f.addImage("g/images/i")
-	f.operator(200, "GET "+hintedVersion+"/boot-hints", "", `"value":[]`)
-	f.operator(409, "POST "+hintedVersion+"/boot-hints/check", hintFor(f.operator), "upgrade all nodes")
 }

@@ -133,11 +133,3 @@ func TestScopes(t *testing.T) {
 	member(403, "GET /galleries/g?resourceGroup=team", "")
 	operator(404, "DELETE /galleries/g/images/i?resourceGroup=team", "")
 }
-
-func TestScopesWaitForTheUpgrade(t *testing.T) {
-	c := memservice.NewAt(t, 9)
-	c.AddTenant("other")
-	call := newCaller(c.Operator, t, c)
-	call(200, "PUT /galleries/g?subscription=default&resourceGroup=default", `{}`)
-	call(409, "PUT /galleries/g?subscription=other", `{}`, "cluster version 10")
-}

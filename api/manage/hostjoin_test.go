@@ -118,8 +118,6 @@ func TestJoinTokenRightsAndLimits(t *testing.T) {
 		const create, valid = "POST /host-join-tokens", `{"scope":["g"],"uses":1}`
 		newCaller(f.withActions(memservice.Subscription.Scope(), "Loggia.Fleet/*"), t, f.Cluster)(403, create, valid)
 		newCaller(f.As("", "Reader", memservice.Subscription.Scope()), t, f.Cluster)(403, create, valid)
-		old := memservice.NewAt(t, 12)
-		newCaller(old.Operator, t, old)(409, create, valid, "finish the upgrade")
 		for _, body := range []string{`{"uses":1}`, `{"scope":["g"]}`, `{"scope":["g"],"uses":1,"ttl":"366d"}`,
 			`{"scope":["g"],"uses":1,"labels":{"":""}}`, `{"scope":["g"],"uses":1,"addresses":["x"]}`} {
 			f.operator(400, create, body)

@@ -157,11 +157,10 @@ func (c *Client) Time(ctx context.Context, node gallery.NodeID) (time.Time, erro
 	return http.ParseTime(resp.Header.Get("Date"))
 }
 
-// Understands asks a node for the newest cluster version that it supports. It fails for a release without that route.
+// Understands asks a node for the newest cluster version that it supports.
 func (c *Client) Understands(ctx context.Context, node gallery.NodeID) (uint32, error) {
-	var n number
-	err := c.json(ctx, http.MethodGet, node, "/peer/v1/understands", &n)
-	return uint32(min(n.N, 1<<32-1)), err
+	v, err := c.Versions(ctx, node)
+	return v.Newest, err
 }
 
 func (c *Client) ReadIndex(ctx context.Context, leader gallery.NodeID) (uint64, error) {

@@ -34,8 +34,8 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 		respond.JSON(w, http.StatusOK, s.OwnLinks())
 	})
 	mux.HandleFunc("POST "+linksPath, h.exchangeLinks)
-	mux.HandleFunc("GET /peer/v1/understands", func(w http.ResponseWriter, _ *http.Request) {
-		respond.JSON(w, http.StatusOK, number{uint64(s.Understands())})
+	mux.HandleFunc("GET "+versionsPath, func(w http.ResponseWriter, _ *http.Request) {
+		respond.JSON(w, http.StatusOK, s.Versions())
 	})
 	mux.HandleFunc("GET /peer/v1/keys", func(w http.ResponseWriter, _ *http.Request) {
 		respond.JSON(w, http.StatusOK, s.InstalledKeys())

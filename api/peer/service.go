@@ -21,8 +21,7 @@ type Service interface {
 	Pong() Pong
 	OwnLinks() []Link
 	ExchangeLinks(from gallery.NodeID, in LinkExchange) LinkExchange
-	// Understands returns the newest cluster version that the node's binary understands.
-	Understands() uint32
+	Versions() Versions
 	// InstalledKeys says which CA and gossip keys the node uses.
 	InstalledKeys() InstalledKeys
 	// ReadIndex returns an index that includes every write acknowledged before the call; this

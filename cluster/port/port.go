@@ -104,6 +104,15 @@ func (n Network) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext(ctx, "tcp", addr)
 }
 
+// Accepts reports whether any process accepts connections at addr.
+func (n Network) Accepts(ctx context.Context, addr string) bool {
+	c, err := n.dial(ctx, addr)
+	if err == nil {
+		c.Close()
+	}
+	return err == nil
+}
+
 // DialHistory opens a connection of ProtoHistory. It verifies no certificate, so the caller must authenticate the server.
 func (n Network) DialHistory(ctx context.Context, addr string) (*tls.Conn, error) {
 	c, err := n.dial(ctx, addr)

@@ -36,9 +36,6 @@ var clusterDefs = []Def{
 	declare[EvidenceDismiss, noValue]("cluster.dismissEvidence", feature.EvidenceDismissal, byUser),
 }
 
-// FirstReleasedVersion is the cluster version of the oldest release that this binary can share a cluster with.
-const FirstReleasedVersion = 9
-
 // ClusterInit bootstraps the cluster. It fails with ErrConflict if that has already happened. Its result is the
 // *gallery.Cluster.
 type ClusterInit struct {

@@ -189,12 +189,6 @@ func TestNewFieldsNeedTheirClusterVersion(t *testing.T) {
 	}
 }
 
-func TestAllowed(t *testing.T) {
-	if !Allowed(KindVersionPut, 1) || Allowed(KindVersionPut, 0) || Allowed(60000, 1) {
-		t.Error("kinds are allowed from their cluster version on")
-	}
-}
-
 func FuzzDecode(f *testing.F) {
 	for _, d := range Defs() {
 		raw, err := Marshal(filled(d, d.Version))

@@ -64,16 +64,16 @@ func (k Kind) String() string {
 // other kinds.
 func (k Kind) IsReport() bool { return defs[k].sender&byAnyNode != 0 }
 
-// Allowed reports whether every member of a cluster of this version understands kind k. A kind that is not allowed must
-// not be proposed. Needs also considers the fields that a command uses.
-func Allowed(k Kind, clusterVersion uint32) bool {
-	d, ok := defs[k]
-	return ok && d.Since <= clusterVersion
-}
-
 // CurrentVersion is the cluster version that this binary fully supports. A new cluster starts at it.
 // Package internal/feature names the gates of each version.
 const CurrentVersion = 20
+
+// The floor is the previous release and its cluster version. This binary replays the entries of every version, but serves
+// only from FloorVersion on (docs/development/decisions.md), so only apply needs the gates up to it.
+const (
+	FloorVersion = 19
+	FloorRelease = "0.11.0"
+)
 
 // sender says on whose behalf a kind is proposed.
 type sender uint8

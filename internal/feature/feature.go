@@ -28,19 +28,15 @@ const (
 const (
 	ActivityLog       = 10 // events are recorded, and a command's header may have an origin
 	Admission         = 10 // locks, regional quotas and sharing rules are checked before each change
-	AllowRemoval      = 10 // command.VersionPut.AllowRemoval
 	Deployments       = 10
 	DownloadURLs      = 10
 	EncryptionSets    = 10
-	GossipByAddress   = 10 // gossip names include the member's address
 	KeyRotation       = 10 // the cluster's own keys can be rotated
 	Locks             = 10
 	MultiDiskImports  = 10 // one source, such as an OVA, may hold several disks
 	NodeReports       = 10 // a node reports its addresses and versions without its Raft role
-	OperationWarnings = 10 // gallery.OperationStart.Warning
 	QuotaOverrides    = 10
 	ReplicaSets       = 10 // replicas are planned by storage class and placed on stores
-	RequestScopes     = 10 // all nodes honor the subscription and resource group of a /v1 request
 	RestrictedRegions = 10
 	Retention         = 10
 	Sharing           = 10 // shared galleries and their moderation
@@ -52,7 +48,6 @@ const (
 // Cluster version 11, release 0.3.0.
 const (
 	Adoption                = 11 // a recovered cluster finds replicas that have moved to another store
-	BoundedSwarms           = 11 // in a large swarm, only a core group of regions downloads from the origin
 	Channels                = 11
 	DownloadCounts          = 11
 	ExpiryHold              = 11 // the hold is stored in the cluster row
@@ -94,15 +89,12 @@ const (
 
 // Cluster version 13, release 0.5.0.
 const (
-	BIOSOnlyImports = 13 // a version records that its imported OS disk has an MBR and no EFI partition
-	HostConnections = 13 // hosts have their own addresses, and report the addresses and CAs that they know
 	HostEvents      = 13 // the status of a host has its recent events
 	HostJoins       = 13 // hosts add themselves with join tokens
 	HostQuota       = 13 // the number of hosts is an adjustable quota
 	HostRevocations = 13 // a revocation outlives its image, for the hosts that still hold the version
 	LoginNames      = 13 // a user's current name at its OIDC provider is recorded
 	Rollouts        = 13 // rollouts in waves; pins, retries and download windows of hosts
-	SignedListTimes = 13 // a mirror remembers when its last checksum list was signed
 )
 
 // Cluster version 14, release 0.6.0.
@@ -113,7 +105,6 @@ const (
 	LeaseHistory    = 14 // repositories remember their leases, so that garbage collection recognizes other writers
 	LongSASURLs     = 14 // a SAS URL may last 60 days instead of 24 hours
 	RolloutEvidence = 14 // reports have codes and checks, waves have deadlines, and a version keeps the outcome of its rollouts
-	SweepOutcome    = 14 // the entry that ends a garbage collection says whether objects were left
 )
 
 // Cluster version 15, release 0.7.0.
@@ -135,7 +126,6 @@ const (
 const (
 	RecoveryLineage   = 16 // a recovery records the last index of the state that it continues from
 	EvidenceDismissal = 16 // an operator can dismiss the changes that a recovery has lost and a store's catalog still shows
-	CreateRevoked     = 16 // one entry can create a version and revoke it
 	RevivingUploads   = 16 // an upload repairs a disk of its target version that has no complete replica
 )
 
@@ -155,7 +145,6 @@ const (
 	RepositoryProgress = 18 // collections and scrubs report their progress, and a collection can fence completions
 	LargeIndexes       = 18 // a repository has more live segments, and a completion can add them in several commands
 	UsedShares         = 18 // a disk records the share of its frames that it uses, and counts as that
-	Defragmentation    = 18 // a collection rewrites the scattered parts of current versions, and reports that
 
 	RepeatedImports = 18 // a version records the file that it was imported from, and a failed import can be discarded
 

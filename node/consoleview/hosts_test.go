@@ -11,7 +11,6 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/testing/harness/memservice"
 )
 
@@ -70,19 +69,6 @@ func TestHostsForEachRole(t *testing.T) {
 		if got != test.want {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
-	}
-}
-
-func TestOverviewBeforeTheClusterHasHosts(t *testing.T) {
-	c, views, image := viewsOf(memservice.NewAt(t, feature.Hosts-1))
-	setStable(c, image, "1.0.3")
-	q := console.Query{Subscription: memservice.Subscription}
-	attention, err := views.Attention(c.Operator, q)
-	c.Must(nil, err)
-	page, err := views.Releases(c.Operator, q)
-	c.Must(nil, err)
-	if len(attention.Hosts) > 0 || page.Total != 1 || page.Rows[0].Releases[0].Rollout != nil {
-		t.Errorf("got %+v and %+v", attention, page)
 	}
 }
 

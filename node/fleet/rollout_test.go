@@ -2,11 +2,9 @@ package fleet
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
-	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
@@ -89,22 +87,4 @@ func TestPatternsMatchWithinTheScope(t *testing.T) {
 			t.Errorf("the deletion woke %q", got)
 		}
 	})
-}
-
-func TestNewReportFieldsNeedClusterVersion13(t *testing.T) {
-	in := v1.AgentReport{Machine: "m", Session: "s", Retry: 7, Images: make([]v1.ImageReport, v1.MaxReportImages),
-		Overflow: &v1.ImageReport{Error: "too many", LastError: "too many"}}
-	in.Images[0].Window, in.Images[0].Check = "01:00-05:00 CET", gallery.HostCheckPassed
-	report, err := parseReport(in, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	old := storable(controllertest.NewCluster(t, time.Now, 1, 12).View(), report)
-	if old.Agent.Retry != 0 || old.Images[0].Window != "" || len(old.Images) != 32 || !strings.Contains(old.Images[31].LastError, "many") {
-		t.Errorf("version 12 stores %+v", old)
-	}
-	now := storable(controllertest.NewCluster(t, time.Now, 1, 13).View(), report)
-	if now.Agent.Retry != 7 || now.Images[0].Check != "" || now.Images[0].Window == "" || len(now.Images) != gallery.MaxHostImages+1 {
-		t.Errorf("version 13 stores %+v", now)
-	}
 }

@@ -2,13 +2,11 @@ package fleet
 
 import (
 	"testing"
-	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/node/controller/controllertest"
 )
 
@@ -99,12 +97,4 @@ func TestRetiredAndUnlistedVersions(t *testing.T) {
 			t.Errorf("revoked: %v", got)
 		}
 	})
-}
-
-func TestRetiredNamesWaitForTheClusterVersion(t *testing.T) {
-	old := controllertest.NewCluster(t, time.Now, 1, feature.HostRevocations-1)
-	report := &command.HostReport{Images: []gallery.HostImage{{Follow: "g/i/latest"}, {Follow: "g/i/old", Retired: true}}}
-	if got := storable(old.View(), report).Images; len(got) != 1 || got[0].Retired {
-		t.Errorf("stored %+v", got)
-	}
 }

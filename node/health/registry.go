@@ -119,6 +119,14 @@ var (
 		Meaning:  "A node holds downloads and writes, because it has proof of a newer history",
 		Runbook:  nodes + "a-node-has-an-outdated-state",
 	})
+	UpgradePending = register(Kind{
+		Code:     "upgrade-pending",
+		Check:    "upgrade",
+		Severity: failed,
+		Meaning:  "A node serves nothing until all members run its release",
+		Runbook:  "operations/upgrades.md#upgrade-all-nodes-at-once",
+		first:    true,
+	})
 	OpenFiles = register(Kind{
 		Code:     "open-files",
 		Check:    "files",

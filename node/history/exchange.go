@@ -34,7 +34,7 @@ type request struct {
 	Head    *stamp `json:"head,omitempty"`
 	Witness string `json:"witness,omitempty"`
 
-	// Address is the sender's. A receiver of another generation asks there in turn. Release 0.9.0 does not send it.
+	// Address is the sender's. A receiver of another generation asks there in turn.
 	Address   string     `json:"address,omitempty"`
 	Successor *successor `json:"successor,omitempty"`
 }
@@ -47,7 +47,6 @@ type response struct {
 	// Resumed is when the responder's cluster began to run after its last recovery, at the latest.
 	Resumed time.Time `json:"resumed,omitzero"`
 
-	// Release 0.9.0 sends none of these three.
 	Uptime     spans       `json:"uptime,omitempty"`
 	Successor  *successor  `json:"successor,omitempty"`
 	Assessment *assessment `json:"assessment,omitempty"` // of the request's Successor, if that has a later generation
@@ -112,8 +111,8 @@ func (c Client) ask(ctx context.Context, address string, r request) (response, e
 	return receive[response](conn, c.Secret, "response")
 }
 
-// HasLeader reports whether a node responds at an address, and a quorum confirms its state. Release 0.8.0 and earlier
-// ones do not know the request, which gives an error. An empty id stands for any node.
+// HasLeader reports whether a node responds at an address, and a quorum confirms its state.
+// An empty id stands for any node.
 func (c Client) HasLeader(ctx context.Context, id gallery.NodeID, address string) (bool, error) {
 	r, err := c.ask(ctx, address, request{Leader: true})
 	return (id == "" || r.State.Node == id) && r.Leader, err
@@ -129,25 +128,12 @@ func (g *Guard) Serve(ctx context.Context, conn *tls.Conn) {
 	stopped := g.stopped != nil
 	own := g.nonces[r.Nonce]
 	g.mu.Unlock()
-	if stopped || g.wouldFenceRival(ctx, r) {
+	if stopped {
 		return
 	}
 	out := g.respond(ctx, r)
 	out.Own = own
 	_ = send(conn, g.o.Secret, "response", out) // the client treats a missing response as no proof
-}
-
-// wouldFenceRival reports whether the sender runs release 0.9.0, and belongs to an original cluster that must continue. That
-// release gives way to every successor that responds.
-func (g *Guard) wouldFenceRival(ctx context.Context, r request) bool {
-	earlier := r.Generation != 0 && r.Generation < g.generation()
-	if !earlier || r.Address != "" || g.o.State.View().Node(r.Node) != nil {
-		return false
-	}
-	if !g.originalContinues() {
-		g.awaitContacts(ctx, g.formerAddresses(), time.Now()) // the link may have returned only now
-	}
-	return g.originalContinues()
 }
 
 func (g *Guard) respond(ctx context.Context, r request) response {

@@ -8,7 +8,6 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
 )
 
 func TestRecordedTrust(t *testing.T) {
@@ -17,21 +16,19 @@ func TestRecordedTrust(t *testing.T) {
 		cas = append(cas, fmt.Sprintf("%02x%062d", i, 0))
 	}
 	for _, c := range []struct {
-		version    uint32
 		addresses  int
 		configured *v1.ConfiguredTrust
 		want       string
 	}{
-		{feature.HostTrust, 3, nil, "2 unknown"},
-		{feature.HostTrust - 1, 3, &v1.ConfiguredTrust{}, "2 unknown"},
-		{feature.HostTrust, 3, &v1.ConfiguredTrust{CAs: cas[1:3]}, "3 none"},
-		{feature.HostTrust, 3, &v1.ConfiguredTrust{CAs: cas[2:]}, "13 more"},
-		{feature.HostTrust, 40, &v1.ConfiguredTrust{CAs: cas[2:]}, "2 more"},
-		{feature.HostTrust, 40, &v1.ConfiguredTrust{System: true}, "2 system"},
+		{3, nil, "2 unknown"},
+		{3, &v1.ConfiguredTrust{CAs: cas[1:3]}, "3 none"},
+		{3, &v1.ConfiguredTrust{CAs: cas[2:]}, "13 more"},
+		{40, &v1.ConfiguredTrust{CAs: cas[2:]}, "2 more"},
+		{40, &v1.ConfiguredTrust{System: true}, "2 system"},
 	} {
 		s := state.New()
 		tx := s.Begin(1, 1, time.Now())
-		state.Put(tx, &gallery.Cluster{ID: "c", Version: c.version})
+		state.Put(tx, &gallery.Cluster{ID: "c"})
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}

@@ -22,6 +22,8 @@ type Plan struct {
 
 	HoldDownloads bool           `json:"holdDownloads,omitempty"`
 	NewSecrets    *SecretsReport `json:"newSecrets,omitempty"` // nil if the cluster keeps its secrets
+	// RaisesVersionFrom is the cluster version, if the recovery raises it to command.FloorVersion.
+	RaisesVersionFrom uint32 `json:"raisesVersionFrom,omitempty"`
 
 	LostEntries uint64      `json:"lostEntries,omitempty"` // after Index; the first of them is damaged or missing
 	LostWrites  []LostWrite `json:"lostWrites,omitempty"`  // the requests among them that can still be read

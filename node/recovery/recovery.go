@@ -19,7 +19,6 @@ import (
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/internal/hostfs"
 	"loggia/node/activity"
 	"loggia/node/history"
@@ -103,7 +102,7 @@ func (s *Survivor) Plan(lost []string) (p Plan, err error) {
 	return s.withLogEnd(p), err
 }
 
-// withLogEnd adds to a plan where the node's log ends, and what it has lost.
+// withLogEnd adds to a plan where the node's log ends, what it has lost, and whether its version must rise.
 func (s *Survivor) withLogEnd(p Plan) Plan {
 	lostEntries, commands := s.log.Lost()
 	end := s.log.End()
@@ -111,6 +110,9 @@ func (s *Survivor) withLogEnd(p Plan) Plan {
 	p.Term = end.Term
 	p.Generation = s.generation()
 	p.LostEntries = lostEntries
+	if c := s.m.View().Cluster(); c != nil && c.Version < command.FloorVersion {
+		p.RaisesVersionFrom = c.Version
+	}
 	for _, index := range slices.Sorted(maps.Keys(commands)) {
 		entry, _ := command.Decode(commands[index]) // an entry that cannot be decoded is counted, but not listed
 		if c, ok := entry.Body.(command.UserCommand); ok {
@@ -133,21 +135,6 @@ func (s *Survivor) servers() []consensus.Server {
 	return servers
 }
 
-// HoldDownloads makes the plan put downloads on hold. It returns gallery.ErrNotAllowed if the cluster version is too
-// old for download holds, because the other surviving nodes may not understand the command.
-func (s *Survivor) HoldDownloads(p *Plan) error {
-	if version := s.m.View().Cluster().Version; version < feature.DownloadHold && p.NewSecrets == nil {
-		return &gallery.Error{
-			Kind: gallery.ErrNotAllowed,
-			Message: fmt.Sprintf(
-				"holding downloads needs cluster version %d, and this cluster has %d; keep hosts out with a firewall instead",
-				feature.DownloadHold, version),
-		}
-	}
-	p.HoldDownloads = true
-	return nil
-}
-
 // generation returns the cluster's next generation. Stores record it, so it must differ each time that the same state
 // is recovered.
 func (s *Survivor) generation() uint64 { return s.log.Next().Index }
@@ -158,10 +145,10 @@ func (s *Survivor) Recover(p Plan) error {
 		return s.recoverWithNewSecrets(p)
 	}
 	self := *s.m.View().Node(s.id.Node)
-	steps := s.renewed(slices.ContainsFunc(p.Members, func(m Member) bool { return m.Fate == Follows }))
+	steps := s.renewed()
 	steps = append(steps, p.commands(self)...)
 	if !s.hasAdminToken() {
-		token := newAdminToken(s.m.View().Cluster().Version, s.id)
+		token := newAdminToken(s.id)
 		if err := token.save(s.dir); err != nil { // first, so that a crash cannot leave a recovered node without it
 			return err
 		}
@@ -205,19 +192,16 @@ func (s *Survivor) hasAdminToken() bool {
 	return row != nil && row.Hash == hash && row.Owner == "" && row.Expires.IsZero()
 }
 
-// renewed returns the commands that record a recovery. others is true if other nodes survive too. A sole survivor first
-// raises the cluster version to the one whose recovery rules it needs. Any further increase is left to the leader,
-// which honors cluster.hold_version.
-func (s *Survivor) renewed(others bool) (steps []command.Command) {
-	if !others && s.m.View().Cluster().Version < command.FirstReleasedVersion {
-		steps = append(steps, &command.ClusterSetVersion{Version: command.FirstReleasedVersion})
+// renewed returns the commands that record a recovery. They first raise the cluster version to the floor, whose rules and
+// commands a recovery needs. Any further increase is left to the leader, which honors cluster.hold_version.
+func (s *Survivor) renewed() (steps []command.Command) {
+	v := s.m.View()
+	if v.Cluster().Version < command.FloorVersion {
+		steps = append(steps, &command.ClusterSetVersion{Version: command.FloorVersion})
 	}
-	renewal := &command.ClusterSetGeneration{Generation: s.generation()}
-	if v := s.m.View(); v.Cluster().Version >= feature.RecoveryLineage {
-		renewal.From = v.Index()
-		if s.lapse != nil {
-			renewal.From = min(renewal.From, max(s.lapse.Shared, 1))
-		}
+	renewal := &command.ClusterSetGeneration{Generation: s.generation(), From: v.Index()}
+	if s.lapse != nil {
+		renewal.From = min(renewal.From, max(s.lapse.Shared, 1))
 	}
 	return append(steps, renewal)
 }

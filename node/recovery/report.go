@@ -6,15 +6,12 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
 )
 
 // SecretsReport says what a replacement of the cluster's secrets ends, and what it leaves to the operator.
 type SecretsReport struct {
 	Ends  Ended `json:"ends"`
 	Keeps Kept  `json:"keeps"`
-	// RaisesVersionFrom is the cluster version, if it is too old for new secrets and will be raised.
-	RaisesVersionFrom uint32 `json:"raisesVersionFrom,omitempty"`
 }
 
 // Ended is what stops working, besides all logins and all other nodes.
@@ -41,11 +38,7 @@ type Kept struct {
 }
 
 func reportSecrets(v *state.View) *SecretsReport {
-	report := &SecretsReport{Ends: endedIn(v), Keeps: keptIn(v)}
-	if version := v.Cluster().Version; version < feature.NewSecrets {
-		report.RaisesVersionFrom = version
-	}
-	return report
+	return &SecretsReport{Ends: endedIn(v), Keeps: keptIn(v)}
 }
 
 // endedIn leaves out what had expired at the time of the state.

@@ -18,7 +18,6 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
-	"loggia/internal/feature"
 	"loggia/node/activity"
 	"loggia/node/member"
 )
@@ -35,7 +34,7 @@ type Restored struct {
 	NewSecrets *SecretsReport `json:"newSecrets,omitempty"` // nil if the cluster keeps its secrets
 }
 
-// RestoreOptions change a restore. The first two raise an older cluster version to the first that supports them.
+// RestoreOptions change a restore.
 type RestoreOptions struct {
 	HoldDownloads bool
 	NewSecrets    bool
@@ -43,6 +42,8 @@ type RestoreOptions struct {
 	Force bool
 	// Announce, if set, is called before the secrets are replaced.
 	Announce func(*SecretsReport)
+	// RefuseRaise, if set, is the error for a backup below command.FloorVersion. Otherwise its version is raised to that.
+	RefuseRaise error
 }
 
 // Restore creates the only node of a cluster that continues from a backup. The data directory must be empty or missing.
@@ -52,7 +53,7 @@ func Restore(l member.Local, from io.Reader) (Restored, error) {
 	return RestoreWith(l, from, RestoreOptions{})
 }
 
-// RestoreHeld is Restore with a hold on downloads. It raises an older cluster version to the first that has one.
+// RestoreHeld is Restore with a hold on downloads.
 func RestoreHeld(l member.Local, from io.Reader) (Restored, error) {
 	return RestoreWith(l, from, RestoreOptions{HoldDownloads: true})
 }
@@ -77,6 +78,9 @@ func RestoreWith(l member.Local, from io.Reader, o RestoreOptions) (out Restored
 
 	v := m.View()
 	c := v.Cluster()
+	if c.Version < command.FloorVersion && o.RefuseRaise != nil {
+		return out, o.RefuseRaise
+	}
 	if v.Region(l.Node.Region) == nil {
 		return out, &gallery.Error{
 			Kind:    gallery.ErrInvalid,
@@ -119,10 +123,9 @@ func RestoreWith(l member.Local, from io.Reader, o RestoreOptions) (out Restored
 		return out, err
 	}
 	if o.HoldDownloads {
-		raise := &command.ClusterSetVersion{Version: max(c.Version, feature.DownloadHold)}
-		last = append([]command.Command{raise, &command.DownloadHold{Held: true}}, last...)
+		last = append([]command.Command{&command.DownloadHold{Held: true}}, last...)
 	}
-	token := newAdminToken(c.Version, id)
+	token := newAdminToken(id)
 	if out.Generation, err = replaceMembers(l, id, m, out.Removed, append(last, token.put)); err != nil {
 		return out, err
 	}
@@ -182,7 +185,7 @@ func replaceMembers(l member.Local, id member.Identity, m *machine.Machine, othe
 	}
 	s := &Survivor{id: id, log: log, m: m}
 	generation := s.generation()
-	steps := s.renewed(false)
+	steps := s.renewed()
 	for _, n := range others {
 		steps = append(steps, &command.NodeRemove{ID: n})
 	}
@@ -199,14 +202,12 @@ type adminToken struct {
 	put  *command.AccessTokenPut
 }
 
-// newAdminToken returns a token for the data directory of a node, in a cluster of the given version.
-func newAdminToken(version uint32, node member.Identity) adminToken {
+// newAdminToken returns a token for the data directory of a node.
+func newAdminToken(node member.Identity) adminToken {
 	id := uuid.NewString()
 	text, hash := authn.NewToken(id)
-	row := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin-recovery", Principal: "admin"}
-	if version >= feature.TokenOrigins {
-		row.Node, row.Region = node.Node, node.Region
-	}
+	row := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin-recovery", Principal: "admin",
+		Node: node.Node, Region: node.Region}
 	return adminToken{text, &command.AccessTokenPut{Token: row}}
 }
 

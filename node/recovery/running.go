@@ -2,11 +2,7 @@ package recovery
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +10,6 @@ import (
 
 	"loggia/cluster/port"
 	"loggia/gallery"
-	"loggia/internal/httpclient"
 )
 
 // askTimeout limits the wait for the members of a plan. Lost ones usually stay silent.
@@ -41,7 +36,9 @@ func (s *Survivor) CheckLeaderless(ctx context.Context, network port.Network, p 
 	for i, m := range p.Members {
 		calls.Go(func() {
 			hasLeader, err := client.HasLeader(bounded, m.ID, m.Address)
-			if hasLeader || err != nil && m.Fate == Removed && s.isReady(bounded, network, m) {
+			// Below the floor, the member may run a release that cannot be asked.
+			unknown := err != nil && p.RaisesVersionFrom != 0 && m.ID != s.id.Node && network.Accepts(bounded, m.Address)
+			if hasLeader || unknown {
 				running[i] = fmt.Sprintf("%s (%s)", m.Address, m.Region)
 				cancel()
 			}
@@ -54,6 +51,11 @@ func (s *Survivor) CheckLeaderless(ctx context.Context, network port.Network, p 
 	}
 	advice := "Start this node again, and run `loggia doctor` against that one. To give that cluster up, stop its nodes. " +
 		"With --force, it keeps running unless this node is one of its voters and has all of its changes"
+	if p.RaisesVersionFrom != 0 {
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("a node still runs at %s, and a recovery could create "+
+			"a second cluster. Stop it first. An upgrade needs no recovery: stop all nodes, and start them all with this release",
+			strings.Join(running, ", "))}
+	}
 	if p.NewSecrets != nil { // the two clusters share no secret, so neither can stop or report the other
 		advice = "Stop all nodes that you control. Add --force only if the rest are stolen, because they keep running " +
 			"with the old secrets, and no problem reports them"
@@ -63,26 +65,4 @@ func (s *Survivor) CheckLeaderless(ctx context.Context, network port.Network, p 
 		Message: fmt.Sprintf("the cluster still has a leader, according to %s, and a recovery would create a second one. %s",
 			strings.Join(running, ", "), advice),
 	}
-}
-
-// isReady asks a member through /readyz, which implies a leader. It is for releases up to 0.8.0.
-func (s *Survivor) isReady(ctx context.Context, network port.Network, m Member) bool {
-	roots := x509.NewCertPool()
-	for _, ca := range s.m.View().Cluster().CurrentKeys().CA.All() {
-		roots.AppendCertsFromPEM(ca.Cert)
-	}
-	o := httpclient.Options{TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, ServerName: string(m.ID)}}
-	if network.Dial != nil {
-		o.Dial = func(_ context.Context, _, address string) (net.Conn, error) { return network.Dial(ctx, address) }
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+m.Address+"/readyz", nil)
-	if err != nil {
-		return false
-	}
-	response, err := httpclient.Unpooled(o).RoundTrip(request)
-	if err != nil {
-		return false
-	}
-	defer response.Body.Close()
-	return response.StatusCode == http.StatusOK
 }

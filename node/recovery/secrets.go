@@ -8,7 +8,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/node/auth/tokens"
 	"loggia/node/history"
 	"loggia/node/member"
@@ -58,8 +57,8 @@ func (s *Survivor) writeWithNewSecrets(dir member.Dir, p Plan) error {
 		return err
 	}
 	moved := &Survivor{id: id, log: log, m: s.m, lapse: s.lapse}
-	token := newAdminToken(s.m.View().Cluster().Version, id)
-	steps := append(moved.renewed(false), replacing...)
+	token := newAdminToken(id)
+	steps := append(moved.renewed(), replacing...)
 	steps = append(steps, p.commands(self)...)
 	if err := errors.Join(moved.restartLog(append(steps, token.put), self.Address), moved.Close()); err != nil {
 		return err
@@ -77,8 +76,7 @@ func (s *Survivor) writeWithNewSecrets(dir member.Dir, p Plan) error {
 func replaceSecrets(id member.Identity, c *gallery.Cluster) (member.Identity, []command.Command, error) {
 	former := history.FormerSecret(id.Secret)
 	id, keys, err := member.NewSecrets(id, c)
-	raise := &command.ClusterSetVersion{Version: max(c.Version, feature.NewSecrets)}
-	return id, []command.Command{raise, &command.SecretsReplace{Keys: keys, Former: former}}, err
+	return id, []command.Command{&command.SecretsReplace{Keys: keys, Former: former}}, err
 }
 
 // ownSigningKey returns the commands that make a restored cluster sign logins with a new key, which the original does not

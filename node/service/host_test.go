@@ -18,7 +18,6 @@ import (
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/testing/harness/memservice"
 )
 
@@ -361,25 +360,6 @@ func TestHostsKeepTheirSubscription(t *testing.T) {
 	}
 	f.Apply(&command.HostDelete{Ref: row.Ref})
 	f.Apply(remove)
-}
-
-func TestHostsNeedAnUpgradedCluster(t *testing.T) {
-	c := memservice.NewAt(t, feature.Hosts-1)
-	c.AddImage()
-	_, addErr := c.Hosts.AddHost(c.Operator, v1.HostRequest{Name: "h", Scope: []string{"g"}})
-	if list, err := c.Hosts.Hosts(c.Operator, v1.HostQuery{}); addErr == nil || err != nil || list.Counts.Total != 0 {
-		t.Errorf("add: %v; list: %+v, %v", addErr, list, err)
-	}
-}
-
-func TestTheRegionOfAHostNeedsAnUpgradedCluster(t *testing.T) {
-	c := memservice.NewAt(t, feature.HostRegions-1)
-	c.AddImage()
-	_, addErr := c.Hosts.AddHost(c.Operator, v1.HostRequest{Name: "h", Scope: []string{"g"}, Region: "north"})
-	_, err := c.Hosts.CreateHostJoinToken(c.Operator, v1.HostJoinTokenRequest{Scope: []string{"g"}, Uses: 1, Region: "north"})
-	if !errors.Is(addErr, gallery.ErrNotAllowed) || !errors.Is(err, gallery.ErrNotAllowed) {
-		t.Errorf("add: %v; token: %v", addErr, err)
-	}
 }
 
 // addMany adds hosts that follow stable, half of them up to date.

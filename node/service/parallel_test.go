@@ -8,7 +8,6 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/node/service"
 	"loggia/testing/harness/memservice"
 )
@@ -53,22 +52,18 @@ type allowAll struct{ service.Authorizer }
 func (allowAll) Allowed(context.Context, string, string, string) error { return nil }
 
 // During an upgrade, the requests of a new client must work, and must not put a new field into the log.
-func TestNewConditionsWaitForTheClusterVersion(t *testing.T) {
-	for version, enforced := range map[uint32]bool{feature.ParallelJobs - 1: false, feature.ParallelJobs: true} {
-		c := memservice.NewAt(t, version)
-		expect := func(err error, kind gallery.Kind) {
-			t.Helper()
-			if enforced && !errors.Is(err, kind) || !enforced && err != nil {
-				t.Errorf("cluster version %d: got %v; %v is enforced: %t", version, err, kind, enforced)
-			}
-		}
-		c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindGroup, Name: "ci"}, true))
-		c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "ci"}, true))
-		_, err := c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindGroup, Name: "CI"}, true)
-		expect(err, gallery.ErrPrecondition)
+func TestOnlyNewNameAndOnlyEmpty(t *testing.T) {
+	c := memservice.New(t)
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindGroup, Name: "ci"}, true))
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "ci"}, true))
+	_, err := c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindGroup, Name: "CI"}, true)
+	if !errors.Is(err, gallery.ErrPrecondition) {
+		t.Errorf("a second group of the name: %v", err)
+	}
 
-		c.AddImage()
-		group := gallery.GroupRef{Subscription: memservice.Subscription, Group: gallery.DefaultGroup}
-		expect(c.Resources.DeleteGroup(c.Operator, group, resource.Write{OnlyEmpty: true}), gallery.ErrInUse)
+	c.AddImage()
+	group := gallery.GroupRef{Subscription: memservice.Subscription, Group: gallery.DefaultGroup}
+	if err := c.Resources.DeleteGroup(c.Operator, group, resource.Write{OnlyEmpty: true}); !errors.Is(err, gallery.ErrInUse) {
+		t.Errorf("deleting a group with a gallery: %v", err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/checksum"
-	"loggia/internal/feature"
 )
 
 // inheritFromFailedImport gives a new version the settings that it leaves empty from the failed import that w replaces.
@@ -25,8 +24,8 @@ func inheritFromFailedImport(v *state.View, w resource.Write, row *gallery.Image
 		return 0, errorf(gallery.ErrPrecondition, "replacesImport %.40q is not the etag of %s; read it again", w.Replaces, row.Ref)
 	}
 	if !state.ReplaceableImport(v, stored) {
-		return 0, errorf(gallery.ErrConflict, "%s cannot be replaced: that needs a failed import without disks, "+
-			"and cluster version %d; delete it, or use another number", row.Ref, feature.ReplacedImports)
+		return 0, errorf(gallery.ErrConflict, "%s cannot be replaced: that needs a failed import without disks; "+
+			"delete it, or use another number", row.Ref)
 	}
 	failed, err := deepCopy(stored)
 	if err != nil {
@@ -127,7 +126,7 @@ func keepARMProperties(row, failed *gallery.ImageVersion) (err error) {
 }
 
 // checkImportedFile checks a write that records the source file of an existing version.
-func checkImportedFile(v *state.View, row, old *gallery.ImageVersion) error {
+func checkImportedFile(row, old *gallery.ImageVersion) error {
 	if old == nil || row.ImportedFile == old.ImportedFile {
 		return nil
 	}
@@ -139,8 +138,6 @@ func checkImportedFile(v *state.View, row, old *gallery.ImageVersion) error {
 		return errorf(gallery.ErrInvalid, "importedFile.member: must be at most %d bytes", gallery.MaxText)
 	case old.ImportedFile.Checksum != "" || len(old.Imports) > 0:
 		return errorf(gallery.ErrImmutable, "importedFile: %s has recorded a file or is an unfinished import; omit the field", row.Ref)
-	case v.Cluster().Version < feature.ComparedImports:
-		return errorf(gallery.ErrNotAllowed, "importedFile needs cluster version %d; upgrade all nodes", feature.ComparedImports)
 	}
 	return nil
 }

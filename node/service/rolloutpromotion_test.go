@@ -9,8 +9,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
-	"loggia/testing/harness/memservice"
 )
 
 func (f *waveFleet) promote(all bool) (v1.WaveRollout, error) {
@@ -100,10 +98,4 @@ func TestAnOutdatedPromotionEndsNoOtherSoak(t *testing.T) {
 		f.refused(gallery.ErrConflict, "has changed")(f.try(promotion()))
 		f.expect("running: done 2, running 1", 3)
 	})
-}
-
-func TestPromoteNeedsAnUpgradedCluster(t *testing.T) {
-	f := &waveFleet{fleet: fleet{Cluster: memservice.NewAt(t, feature.RolloutPromotion-1), t: t}}
-	f.stable = resource.ChannelRef{Image: f.AddImage().Ref, Name: "stable"}
-	f.refused(gallery.ErrNotAllowed, "cluster version 15")(f.promote(false))
 }

@@ -20,8 +20,8 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/cluster/consensus"
 	"loggia/cluster/port"
+	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/node/config"
 	"loggia/node/data/catalog"
 	"loggia/node/member"
@@ -552,7 +552,7 @@ func TestRestoredClusterAtTheAddressOfAMember(t *testing.T) {
 // The cluster starts at the last version without history marks. A follower returns with a state from before the upgrade.
 func TestRollingUpgradeStopsNothing(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := foundWith(t, 1, func(m *machine, _ *region) { m.conf.Cluster.HoldVersion = feature.HistoryMarks - 1 }, nodes...)
+		c := foundWith(t, 1, func(m *machine, _ *region) { m.conf.Cluster.HoldVersion = command.FloorVersion }, nodes...)
 		c.prepare()
 		c.asUserIn("a", func(cl *client.Client) { c.publishTo(cl, 1, "a", "b") })
 		revert := c.snapshotDisks(c.nodes[2])
@@ -569,7 +569,7 @@ func TestRollingUpgradeStopsNothing(t *testing.T) {
 		c.start(c.nodes[2])
 		c.supervise(30*time.Second, c.nodes...)
 		c.checkUnharmed(c.nodes...)
-		if got := c.statusIn("b").ClusterVersion; got < feature.HistoryMarks {
+		if got := c.statusIn("b").ClusterVersion; got != command.CurrentVersion {
 			t.Errorf("the cluster version is %d", got)
 		}
 	})

@@ -205,7 +205,7 @@ func TestPullCheck(t *testing.T) {
 		c.require(err)
 		plan, err := survivor.Plan([]string{"a"})
 		c.require(err)
-		c.require(survivor.HoldDownloads(&plan))
+		plan.HoldDownloads = true
 		c.require(errors.Join(survivor.Recover(plan), survivor.Close()))
 		c.start(b)
 		expect("held downloads", http.StatusOK, "ok")

@@ -205,32 +205,3 @@ func TestIndexSpaceIsCheckedBeforeATransfer(t *testing.T) {
 		}
 	}
 }
-
-type earlierCollectors struct{}
-
-func (earlierCollectors) HandleLargeSegments() bool { return false }
-
-// A collection of release 0.9.0 rewrites up to 200 segments into ones of 16 MiB, and can commit at most 256.
-func TestSegmentsStaySmallForEarlierCollectors(t *testing.T) {
-	o := newRig(t).repo.Options
-	o.Indexes = NewIndexLimits(IndexOptions{Collectors: earlierCollectors{}})
-	r, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	medium := func(n int) []SegmentRef { return slices.Repeat(refs(index.DefaultSegment), n) }
-	for name, c := range map[string]struct {
-		live, inputs []SegmentRef
-		want         bool
-	}{
-		"a publish":                {medium(500), medium(1), false},
-		"a collection":             {medium(500), medium(200), false},
-		"more than a command adds": {medium(500), medium(300), true},
-		"a full index":             {medium(formerLimit), medium(1), true},
-		"one that was full":        {append(medium(500), refs(index.MaxSegment)...), medium(1), true},
-	} {
-		if got := r.allowsLargeSegments(c.live, c.inputs, 1); got != c.want {
-			t.Errorf("%s may write large segments: %v", name, got)
-		}
-	}
-}

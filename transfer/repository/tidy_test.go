@@ -126,22 +126,6 @@ func TestMergesFillSegments(t *testing.T) {
 	}
 }
 
-// Earlier releases stop merging at 8 to 16 MiB, and accept no more than formerLimit segments.
-func TestRepositoryAtTheFormerLimitRecovers(t *testing.T) {
-	for _, size := range []int64{9 << 20, 16 << 20} {
-		for _, own := range [][]SegmentRef{refs(100), refs(9 << 20), slices.Repeat(refs(16<<20), 100)} {
-			live := slices.Repeat(refs(size), formerLimit)
-			for range 12 {
-				after, _ := commit(t, own, live)
-				if len(after) > formerLimit || len(live) > crowded && len(after) >= len(live) {
-					t.Fatalf("a commit of %d bytes takes %d segments of %d bytes to %d", totalSize(own), len(live), size, len(after))
-				}
-				live = after
-			}
-		}
-	}
-}
-
 func TestSmallPublishLeavesMediumSegments(t *testing.T) {
 	if _, merged := commit(t, refs(4<<20), refs(4<<20, 4<<20, 4<<20, 9<<20, 9<<20, 9<<20, 9<<20)); merged != 16<<20 {
 		t.Errorf("it merges %d bytes", merged)

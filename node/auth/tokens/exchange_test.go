@@ -18,7 +18,6 @@ import (
 	"loggia/api/sts"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/node/nodetest"
 )
 
@@ -179,19 +178,17 @@ func (l *leaderless) Report(_ context.Context, c command.Command) (command.Resul
 
 func TestLoginReportsOnlyAChangedName(t *testing.T) {
 	for _, c := range []struct {
-		version             uint32
 		userName, loginName string
 		want                []string
 	}{
-		{feature.LoginNames, "Alice@example.org", "", nil},
-		{feature.LoginNames, "", "", []string{"alice@example.org"}},
-		{feature.LoginNames, "former", "alice@example.org", nil},
-		{feature.LoginNames, "alice@example.org", "interim", []string{""}},
-		{feature.LoginNames - 1, "", "", nil},
+		{"Alice@example.org", "", nil},
+		{"", "", []string{"alice@example.org"}},
+		{"former", "alice@example.org", nil},
+		{"alice@example.org", "interim", []string{""}},
 	} {
 		r, p := exchangeRig(t)
 		reports, alice := &leaderless{}, r.rows.principals[1]
-		r.o.Reports, r.rows.cluster.Version, alice.UserName, alice.LoginName = reports, c.version, c.userName, c.loginName
+		r.o.Reports, alice.UserName, alice.LoginName = reports, c.userName, c.loginName
 		if _, err := r.exchanged(t, p.token(t, nil)); err != nil || !slices.Equal(reports.names, c.want) {
 			t.Errorf("%+v: reported %q, %v", c, reports.names, err)
 		}

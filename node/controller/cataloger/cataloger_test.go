@@ -16,7 +16,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/internal/feature"
 	ct "loggia/node/controller/controllertest"
 	"loggia/node/data/catalog"
 	"loggia/testing/harness/bubble"
@@ -220,21 +219,6 @@ func TestSecondNodeFollowsAStateThatChangesBack(t *testing.T) {
 		if problems := second.Problems(); len(problems) > 0 {
 			t.Errorf("problems: %+v", problems)
 		}
-	})
-}
-
-func TestNothingBelowItsClusterVersion(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		h := newHarness(t, feature.StoreCatalogs-1)
-		h.start(1)
-		h.publish(1)
-		<-time.After(time.Hour)
-		h.Must(h.retire(gallery.DomainOf(ct.Tenant)))
-		if n := h.store.Calls(faults.Any); n > 0 {
-			t.Errorf("%d requests", n)
-		}
-		h.Do(&command.ClusterSetVersion{Version: feature.StoreCatalogs})
-		h.settle("1")
 	})
 }
 

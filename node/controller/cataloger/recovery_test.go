@@ -15,7 +15,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/internal/feature"
 	ct "loggia/node/controller/controllertest"
 	"loggia/node/data/catalog"
 	"loggia/testing/harness/bubble"
@@ -26,7 +25,7 @@ var plain = gallery.DomainOf(ct.Tenant)
 
 // afterRestore runs a story with a backup of this release, which records its lineage, and with one of release 0.7.0.
 func afterRestore(t *testing.T, story func(*testing.T, *recovered)) {
-	for _, version := range []uint32{feature.StoreCatalogs, command.CurrentVersion} {
+	for _, version := range []uint32{command.FloorVersion, command.CurrentVersion} {
 		t.Run(fmt.Sprint("cluster version ", version), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				h := &recovered{harness: newHarness(t, version)}
@@ -61,10 +60,7 @@ func (h *recovered) restore(backup []byte) {
 
 func (h *recovered) restoreStopped(backup []byte) {
 	h.Must(h.Restore(bytes.NewReader(backup)))
-	renewal := &command.ClusterSetGeneration{Generation: h.Entries() + 1}
-	if h.View().Cluster().Version >= feature.RecoveryLineage {
-		renewal.From = h.View().Index()
-	}
+	renewal := &command.ClusterSetGeneration{Generation: h.Entries() + 1, From: h.View().Index()}
 	clock := h.Clock
 	h.Clock = func() time.Time { return time.Unix(1, 0) } // a recovery does not advance the state's time
 	h.Do(renewal)
@@ -523,10 +519,6 @@ func TestChannelWithoutVersionInOneRegionIsTakenOver(t *testing.T) {
 		h.set("stable", 1)
 		h.Do(&command.ChannelRollback{Image: ct.Image, Name: "stable", Regions: []gallery.RegionName{"a"}})
 		h.restore(backup)
-		if h.View().Cluster().Version < feature.FullTakeover {
-			h.lists("channel:stable>1?")
-			return
-		}
 		h.lists("channel:stable>1")
 	})
 }

@@ -8,8 +8,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/feature"
-	"loggia/node/raftclient"
 )
 
 // maxSweepPause is the longest pause between two attempts at a sweep after which its read-backs still count. It exceeds
@@ -36,7 +34,7 @@ func (j *job) requestSweep(ctx context.Context, c *gallery.Condemnation) error {
 	last := j.sweeps[j.key]
 	delete(j.sweeps, j.key)
 
-	if len(released) > 0 && raftclient.ClusterVersion(j.o.State) >= feature.SweepReadBacks {
+	if len(released) > 0 {
 		now := sweepAttempt{epoch: c.Epoch, at: j.o.Clock.Now()}
 		if !now.continues(last) {
 			readBack := request

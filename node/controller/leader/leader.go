@@ -3,6 +3,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -83,6 +84,25 @@ func (l *Leader) Lead(ctx context.Context) error {
 	g.Go(func() error { return l.monitorStores(ctx) })
 	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.o.Retention.EnforceRetention)) })
 	return g.Wait()
+}
+
+// RaiseToFloor takes the place of Lead below command.FloorVersion. It runs only the tasks that raise the cluster version and
+// carry out the removal of a lost member. It returns nil at the floor, and otherwise the error of ctx.
+func (l *Leader) RaiseToFloor(ctx context.Context) error {
+	var tasks errgroup.Group
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	tasks.Go(func() error { return l.reconcileRoles(running) })
+	tasks.Go(func() error {
+		return l.every(running, time.Second, func(ctx context.Context) error {
+			err := l.version(ctx)
+			if raftclient.ClusterVersion(l.o.State) >= command.FloorVersion {
+				stop()
+			}
+			return err
+		})
+	})
+	return cmp.Or(tasks.Wait(), ctx.Err())
 }
 
 // every calls a task at intervals. A failed task is retried at the next interval.

@@ -222,8 +222,8 @@ func TestVersionWaitsForAll(t *testing.T) {
 	}
 	n.knows[first] = command.CurrentVersion
 	want(1) // the second node does not respond
-	n.knows[second] = 1
-	want(1)
+	n.knows[second] = command.FloorVersion - 1
+	want(1) // no node of this release serves that version
 	n.knows[second] = command.CurrentVersion + 7
 	want(command.CurrentVersion)
 	sent := n.index

@@ -7,11 +7,10 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/internal/feature"
 )
 
-func TestExpiredTokensAreRemovedFromClusterVersion15(t *testing.T) {
-	n, l := newNode(t, feature.TokenExpiry-1)
+func TestExpiredTokensAreRemoved(t *testing.T) {
+	n, l := newNode(t, command.CurrentVersion)
 	expires := n.now.Add(time.Hour)
 	for i, at := range []time.Time{expires, expires.Add(time.Second), {}} {
 		n.do(&command.AccessTokenPut{Token: gallery.AccessToken{ID: id[gallery.TokenID](10 + i), Hash: digest.Of([]byte{byte(i)}),
@@ -30,8 +29,6 @@ func TestExpiredTokensAreRemovedFromClusterVersion15(t *testing.T) {
 			t.Errorf("%s: %d tokens and %d entries, want %d and %d", when, got, sent, tokens, entries)
 		}
 	}
-	check("before the upgrade", 4, 0)
-	n.do(&command.ClusterSetVersion{Version: feature.TokenExpiry})
 	n.do(&command.ExpiryHold{Reason: gallery.HoldOperator, Detail: "test"})
 	check("during a hold", 4, 1)
 	n.do(&command.ExpiryResume{Time: n.now})

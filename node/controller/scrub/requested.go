@@ -30,7 +30,7 @@ func (j *job) queueRepair(ctx context.Context) error {
 	if !j.broken || slices.ContainsFunc(j.damage.Affected, func(h repair.Holding) bool { return h.Replica != nil }) {
 		return nil
 	}
-	return stores.RequestRepair(ctx, j.o.State, j.o.Reports, j.key, j.damaged())
+	return stores.RequestRepair(ctx, j.o.Reports, j.key, j.damaged())
 }
 
 // resupplied returns the damaged disks whose content has been uploaded again. A repair reads them in full, so that they

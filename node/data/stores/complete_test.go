@@ -39,7 +39,7 @@ func (c *cluster) upload(n int, size int64) error {
 	done := controllertest.Completion(g, controllertest.Disk(c.disks), own[0].ID)
 	repos := stores.NewRepositoryCache(stores.CacheOptions{})
 	defer repos.Close()
-	return repos.CompleteAll(c.Machine, repository.Tidy{Own: own, Add: own}, func(add []gallery.Segment, _ []digest.Digest, more bool) error {
+	return repos.CompleteAll(repository.Tidy{Own: own, Add: own}, func(add []gallery.Segment, _ []digest.Digest, more bool) error {
 		done.Add, done.MoreSegments = add, more
 		_, err := c.Report(c.T.Context(), done)
 		if exists := c.View().Disk(done.Disk) != nil; err == nil && exists == more {
@@ -53,24 +53,6 @@ func (c *cluster) problems() int {
 	repos := stores.NewRepositoryCache(stores.CacheOptions{})
 	defer repos.Close()
 	return len(stores.IndexHealth{Region: "a", State: c.Machine, Repos: repos}.Problems())
-}
-
-func TestSegmentLimitsBeforeTheUpgrade(t *testing.T) {
-	for size, full := range map[int64]bool{9 << 20: false, index.MaxSegment: true} {
-		c := newCluster(t, feature.LargeIndexes-1)
-		if err := c.upload(command.MaxSegmentChange+1, size); !errors.Is(err, gallery.ErrLimit) {
-			t.Errorf("a disk that needs 2 commands: %v", err)
-		}
-		for range gallery.MaxSegments / command.MaxSegmentChange {
-			c.Must(c.upload(command.MaxSegmentChange, size))
-		}
-		if err := c.upload(1, size); !errors.Is(err, gallery.ErrLimit) {
-			t.Errorf("one segment too many: %v", err)
-		}
-		if err := stores.CheckSegments(c.Machine, c.key); (err != nil) != full || (c.problems() > 0) != full {
-			t.Errorf("segments of %d bytes: %d problems, and a transfer gets %v", size, c.problems(), err)
-		}
-	}
 }
 
 func TestSegmentLimits(t *testing.T) {

@@ -41,7 +41,7 @@ func (u *Uploads) startRepairs(ctx context.Context, target string, root digest.D
 			if !r.Damaged() {
 				continue
 			}
-			if err := stores.RequestRepair(ctx, u.o.State, u.o.Reports, r.Repository(), nil); err != nil {
+			if err := stores.RequestRepair(ctx, u.o.Reports, r.Repository(), nil); err != nil {
 				u.o.Log.Info("could not queue a repair; it starts with its next retry", "replica", r.Key, "error", err)
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/cmd/loggia/internal/output"
-	"loggia/internal/feature"
 	"loggia/internal/printable"
 	"loggia/node/member"
 	"loggia/node/recovery"
@@ -55,10 +54,6 @@ func printEnded(ui *output.Printer, r *recovery.SecretsReport) {
 	list.named("the secrets of feeds", r.Ends.Feeds, "get the new ones with loggia feed show")
 	list.named("mirrors that an operator token has created", r.Ends.Mirrors, "create them again, or apply their gallery file")
 	list.named("running deployments", r.Ends.Deployments, "start them again")
-	if r.RaisesVersionFrom != 0 {
-		list.item(fmt.Sprintf("nodes of earlier releases, because the cluster version rises from %d to %d: upgrade them before they join",
-			r.RaisesVersionFrom, feature.NewSecrets))
-	}
 }
 
 // printKept says what is left to do after the secrets were replaced. r is nil if they were not.

@@ -14,6 +14,7 @@ import (
 	"loggia/cmd/loggia/internal/rescuecmd"
 	"loggia/cmd/loggia/internal/servercmd"
 	"loggia/cmd/loggia/workflow/param"
+	"loggia/fsm/command"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/internal/progress"
@@ -129,12 +130,10 @@ nodes are removed, and join again with their stores; see "loggia help stolen".`,
 			plan = s.PlanNewSecrets
 		}
 		p, err := plan(lost)
-		if err == nil && *hold {
-			err = s.HoldDownloads(&p)
-		}
 		if err != nil {
 			return err
 		}
+		p.HoldDownloads = *hold
 		var refusal error
 		if !force {
 			refusal = s.CheckLeaderless(cmd.Context(), port.Network{}, p)
@@ -174,6 +173,10 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 	if nonVoter && p.NewSecrets == nil {
 		ui.Warnf("this node had no vote, so it cannot tell lost voters from a failed link. If their quorum is running, it keeps " +
 			"running, and this node holds downloads and writes once they meet")
+	}
+	if p.RaisesVersionFrom != 0 {
+		ui.Warnf("this recovery raises the cluster version from %d to %d, so upgrade the other survivors before you start them",
+			p.RaisesVersionFrom, command.FloorVersion)
 	}
 	if p.LostEntries > 0 {
 		ui.Warnf("entry %d cannot be read, so this recovery loses entries %[1]d to %d: everything after the last write above. "+

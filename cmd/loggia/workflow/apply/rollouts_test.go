@@ -7,7 +7,6 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
 )
 
 func stableInWaves(version string) string {
@@ -59,14 +58,11 @@ func TestDeclaredWaves(t *testing.T) {
 }
 
 func TestInvalidWaves(t *testing.T) {
-	c := newClusterAt(t, feature.Rollouts-1)
+	c := newCluster(t)
 	for keys, want := range map[string]string{"waves: [10%]": "must be 100%", "waves: [10, 100]": "whole percentage",
 		"soak: 1h": "must be 1 to 20", "waves: []": "must be 1 to 20", "waves: ": "must be 1 to 20",
 		"waves: [100%], onFailure: stop": "halt, abort"} {
 		c.refuses(debian("channels: {stable: {version: 1.0.0, "+keys+"}}"), false, want)
 	}
 	contains(t, describe(c.apply(debian("channels: {stable: {waves: [100%]}}"), false)), "no effect")
-	c.publish("1.0.0", "1.1.0")
-	c.apply(stableInWaves("1.0.0"), false)
-	c.refuses(stableInWaves("1.1.0"), false, "cluster version 13")
 }

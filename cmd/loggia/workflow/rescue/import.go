@@ -79,11 +79,10 @@ type importer struct {
 	ImportOptions
 	cl *client.Client
 
-	subscription   gallery.SubscriptionID // in the cluster
-	connected      string                 // the region of the node
-	clusterVersion uint32                 // 0 for a node of release 0.7.0 or earlier
-	regions        []string
-	sets           []encryptionSet // nil until they are listed
+	subscription gallery.SubscriptionID // in the cluster
+	connected    string                 // the region of the node
+	regions      []string
+	sets         []encryptionSet // nil until they are listed
 
 	takeover     bool              // it adopts the data in place, and leaves the channels to its caller
 	revokedFirst map[*Version]bool // by revokeExisting
@@ -175,7 +174,6 @@ func (im *importer) learnCluster(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	im.clusterVersion = me.ClusterVersion
 	im.connected = cmp.Or(im.cl.AwayFrom(), me.Region)
 
 	regions, err := im.cl.Regions(ctx)
