@@ -22,6 +22,8 @@ const (
 	CategoryAdministrative = "Administrative" // writes, deletes and actions
 	CategorySecurity       = "Security"       // denied requests
 	CategoryDataAccess     = "DataAccess"     // reads of disk contents
+	CategoryAlert          = "Alert"          // failures and recoveries
+	CategoryResourceHealth = "ResourceHealth" // switches of hosts to another version
 )
 
 // The outcomes of events.
@@ -140,7 +142,12 @@ const MaxDiagnosticSettings = 5
 
 // EventCategories lists the categories of the activity log.
 func EventCategories() []string {
-	return []string{CategoryAdministrative, CategorySecurity, CategoryDataAccess}
+	return []string{CategoryAdministrative, CategorySecurity, CategoryDataAccess, CategoryAlert, CategoryResourceHealth}
+}
+
+// CategoryNeedsAlerts reports whether nodes below the cluster version feature.Alerts refuse a category.
+func CategoryNeedsAlerts(category string) bool {
+	return category == CategoryAlert || category == CategoryResourceHealth
 }
 
 // DiagnosticSetting delivers the events of a subscription, or of the whole cluster, to a configured destination.

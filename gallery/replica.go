@@ -88,6 +88,8 @@ type Replica struct {
 	Spreading     bool  `cbor:"51,keyasint,omitempty" since:"17"` // it is a move without a drain
 	// Displaced means that it shares a store or zone because a separate store had no node. It moves when that one is back.
 	Displaced bool `cbor:"60,keyasint,omitempty" since:"19"`
+	// Alerted means that the activity log has an alert about its failure, and none about its recovery yet.
+	Alerted bool `cbor:"70,keyasint,omitempty" since:"20"`
 }
 
 // Whole reports whether the replica is complete and can be read.

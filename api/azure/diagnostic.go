@@ -37,7 +37,7 @@ type diagnosticLog struct {
 }
 
 // categoriesWithoutEvents are Azure's other categories, which templates usually enable along with the rest.
-var categoriesWithoutEvents = []string{"servicehealth", "alert", "recommendation", "policy", "autoscale", "resourcehealth"}
+var categoriesWithoutEvents = []string{"servicehealth", "recommendation", "policy", "autoscale"}
 
 func (h *handler) diagnosticRoutes() []route {
 	return extensionKind[diagnosticService, gallery.DiagnosticSetting]{

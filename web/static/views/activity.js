@@ -19,7 +19,8 @@ export default async function activity() {
   const controls = [
     filterMenu('Period', 'hours', [['', 'Any time'], ['1', 'Last hour'], ['24', 'Last day'], ['168', 'Last 7 days'], ['720', 'Last 30 days']]),
     filterMenu('Category', 'category',
-      [['', 'Any category'], ['Administrative', 'Changes'], ['Security', 'Denied requests'], ['DataAccess', 'Downloads']]),
+      [['', 'Any category'], ['Administrative', 'Changes'], ['Security', 'Denied requests'], ['DataAccess', 'Downloads'],
+        ['Alert', 'Alerts'], ['ResourceHealth', 'Switches of hosts']]),
     filterMenu('Status', 'status', [['', 'Any status'], ...Object.keys(TONES)]),
     searchBox('Caller (full name or id)', 'caller'),
   ];

@@ -277,6 +277,7 @@ func stopRollout(tx *state.Tx, r gallery.Rollout, to gallery.RolloutState, cause
 		dropMembers(tx, &r)
 	}
 	putRollout(tx, &r)
+	logRolloutAlert(tx, &r)
 }
 
 // withAbort returns the value of r.Aborted after r itself is aborted: r's version, followed by the latest earlier ones.

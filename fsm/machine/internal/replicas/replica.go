@@ -160,6 +160,7 @@ func replicaComplete(e *apply.Entry, c *command.ReplicaComplete) (*gallery.Repli
 	row.Table = c.Table
 	row.Stored = c.Stored
 	row.CopiedLocally = c.CopiedLocally
+	alertOfRecovery(e.Tx, &row)
 
 	if r.Key.IsMove() {
 		finishMove(e.Tx, r, &row)
@@ -189,6 +190,7 @@ func replicaFail(e *apply.Entry, c *command.ReplicaFail) (*gallery.Replica, erro
 	row.LastError = c.Error
 	row.NextRetry = c.NextRetry.UTC()
 	row.Progress = advanceProgress(r.Progress, c.Progress)
+	alertOfFailure(e.Tx, &row)
 	state.Put(e.Tx, &row)
 	reconcileDisk(e.Tx, c.Replica.Disk)
 	return e.Replica(c.Replica), nil
