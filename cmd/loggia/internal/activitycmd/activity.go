@@ -50,7 +50,7 @@ principals lie outside subscriptions; --scope / includes them.`,
 	input.AddScopeFlag(f)
 	f.StringVar(&q.Caller, "caller", "", "only events of this principal (name or id) or operator token (name)")
 	f.StringVar(&q.Status, "status", "", "only Succeeded, Failed or Accepted events")
-	f.StringVar(&q.Category, "category", "", 
+	f.StringVar(&q.Category, "category", "",
 		"only Administrative (writes), Security (denied), DataAccess (downloads), Alert or ResourceHealth (hosts) events")
 	f.StringVar(&q.CorrelationID, "correlation-id", "", "only events of the request with this correlation id")
 	f.IntVar(&q.Limit, "limit", 50, "number of past events to show, up to 100000")
