@@ -126,6 +126,7 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	})
 	wantTexts(t, s.ok(t, "operator", "takeover"), "key default/prod", "revocation g/os/2.0.0", "deletion g/old/1.0.0",
 		"version g/os/3.0.0", "version g/secret/2.0.0", "channel g/os/stable", "channel g/secret/beta")
+	s.fails(t, 5, []string{"g/os/2.0.0", "revocation is not taken over"}, "operator", "downloads", "resume")
 	s.fails(t, 2, []string{"exclude each other"}, "operator", "takeover", "--apply", "--dismiss")
 	s.fails(t, 3, []string{"no later change"}, "operator", "takeover", "--apply", "nothing")
 	s.fails(t, 5, []string{"1 change left"}, "operator", "takeover", "--apply", "later")

@@ -1,7 +1,6 @@
 package clustercmd
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -94,12 +93,15 @@ func downloadsCommand(env *cli.Env) *cobra.Command {
 		Short: "Release the hold on downloads that a restore or recovery has set",
 		Args:  cobra.NoArgs,
 		Long: `Let hosts download versions again. First repeat the revocations that the recovered state lacks, with
-loggia operator takeover. The command warns of each change that remains.`,
+loggia operator takeover. The command refuses while a store knows of such a revocation, and warns of other changes.`,
 		Example: "  loggia operator downloads resume",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			err := rescuecmd.WarnOfLaterChanges(cmd.Context(), env.UI, cl)
-			if err != nil && !errors.Is(err, client.ErrOldNode) {
+			changes, err := rescuecmd.WarnOfLaterChanges(cmd.Context(), env.UI, cl)
+			if err != nil {
 				env.UI.Warnf("could not ask whether the stores know of later revocations: %v", err)
+			}
+			if err := rescuecmd.CheckRevocationsRepeated(changes); err != nil {
+				return err
 			}
 			if err := cl.ResumeDownloads(cmd.Context()); err != nil {
 				return err

@@ -78,7 +78,7 @@ An encrypted version needs the key of its store's region, and an encryption set 
 		o.Observer = observer{env.UI}
 		err = runImport(cmd, env.UI, &stores, o)
 		if !errors.Is(err, clierr.ErrUsage) && !errors.Is(err, gallery.ErrUnavailable) {
-			_ = WarnOfLaterChanges(ctx, env.UI, cl) // fails unless the caller is an operator
+			_, _ = WarnOfLaterChanges(ctx, env.UI, cl) // fails unless the caller is an operator
 		}
 		return err
 	})

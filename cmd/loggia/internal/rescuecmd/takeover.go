@@ -217,12 +217,11 @@ func (s subscriptions) Connect(subscription string) (publish.Publisher, rescue.T
 }
 
 // WarnOfLaterChanges warns of the changes in the stores' catalogs that a recovered cluster has not taken over, and of
-// the stores that could not be read. It returns an error if the request fails. The request needs an operator's rights
-// and a node whose release supports it.
-func WarnOfLaterChanges(ctx context.Context, ui *output.Printer, cl *client.Client) error {
+// the stores that could not be read. It returns those changes. The request needs an operator's rights.
+func WarnOfLaterChanges(ctx context.Context, ui *output.Printer, cl *client.Client) ([]v1.LaterChange, error) {
 	list, err := cl.LaterChanges(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, s := range list.Unread {
 		ui.Warnf("store %s was not read, and may know of revocations that the cluster lacks: %s", s.Store, s.Reason)
@@ -235,6 +234,17 @@ func WarnOfLaterChanges(ctx context.Context, ui *output.Printer, cl *client.Clie
 	if len(open) > 0 {
 		ui.Warnf("the stores know of %s that the recovered cluster lacks; run loggia operator takeover",
 			printable.Count(len(open)+list.More, "change"))
+	}
+	return open, nil
+}
+
+// CheckRevocationsRepeated fails if a takeover could still repeat a revocation among the changes.
+func CheckRevocationsRepeated(changes []v1.LaterChange) error {
+	for _, c := range changes {
+		if c.Kind == v1.LaterRevocation && c.Conflict == "" {
+			return &gallery.Error{Kind: gallery.ErrConflict, Resource: c.Name, Message: "its revocation is not taken over, so " +
+				"hosts could go back to it; run loggia operator takeover with --apply, or with --dismiss to give the changes up"}
+		}
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 	"loggia/gallery"
 )
 
-// CheckNotLeft refuses the repeat of a version that a channel has left, or whose rollout it has aborted. A job that
-// releases after each success would otherwise undo a rollback or a hotfix. It comes last, after any repair.
+// CheckNotLeft refuses the repeat of a version that a channel has left or is leaving, or whose rollout it has aborted. A
+// job that releases after each success would otherwise undo a rollback or a hotfix. It comes last, after any repair.
 func (p Publisher) CheckNotLeft(ctx context.Context, repeated Result) error {
 	v := repeated.Version
 	channels, err := p.Client.Channels(ctx, v.Gallery, v.Image)
@@ -39,11 +39,14 @@ func (p Publisher) CheckNotLeft(ctx context.Context, repeated Result) error {
 		// A deleted version may have had the same number.
 		moves := slices.DeleteFunc(history.Value, func(m v1.ChannelMove) bool { return m.Time.Before(v.Published) })
 		left := func(r v1.ChannelRegion) bool { return !atVersion(r) && wasAt(v.Name, r, moves) }
+		rolling := slices.Contains([]string{v1.RolloutRunning, v1.RolloutPaused, v1.RolloutHalted}, rollout.State)
 		switch {
 		case slices.Contains(rollout.Aborted, v.Name):
 			return refuse(c, "has aborted its rollout")
 		case slices.ContainsFunc(c.Regions, left):
 			return refuse(c, "has left it")
+		case rolling && rollout.Version != v.Name && slices.ContainsFunc(c.Regions, atVersion):
+			return refuse(c, "is leaving it in a rollout of "+rollout.Version)
 		case len(moves) >= gallery.MaxChannelHistory && !current:
 			return refuse(c, "may have left it before its oldest recorded move")
 		}

@@ -68,6 +68,9 @@ func (j jobs) testScheduled(t *testing.T) {
 	repeat("after a rollback to it", nil)
 
 	must(j.Publish(j.ctx, j.local("8.0.2", "h")))
+	rollout.Version = "8.0.2"
+	must(j.Client.StartRollout(j.ctx, "g", "i", "stable", rollout, client.Precondition{}))
+	repeat("during the rollout of a hotfix", gallery.ErrConflict)
 	set("8.0.2")
 	repeat("after a hotfix", gallery.ErrConflict)
 	restored := j.local("8.0.0", "a")
