@@ -300,12 +300,12 @@ func storeMetrics(v *state.View, emit func(*prometheus.Desc, float64, ...string)
 		emit(descStoreRepairs, queued, region, s.Name)
 		counts := map[string]float64{"complete": 0, "pending": 0, "damaged": 0, "unavailable": 0}
 		for _, r := range v.ReplicasOfStore(s.ID) {
-			switch {
+			switch standing := v.Standing(r); {
 			case !s.Readable():
 				counts["unavailable"]++
-			case r.Reason == gallery.ReasonDamaged:
+			case standing == state.Damaged:
 				counts["damaged"]++
-			case r.Whole():
+			case standing.In(state.Reachable):
 				counts["complete"]++
 			default:
 				counts["pending"]++

@@ -67,6 +67,18 @@ func (q CustodyQueries) Released(k gallery.RepositoryKey) []*gallery.Tombstone {
 	})
 }
 
+// AwaitingSweep returns a disk's Released copies that a pending deletion list may include.
+func (q CustodyQueries) AwaitingSweep(id gallery.DiskID) (out []*gallery.Tombstone) {
+	for _, s := range q.view.Stores("") {
+		for _, r := range q.view.RepositoriesOfStore(s.ID) {
+			if r.Condemned != nil {
+				out = append(out, slices.DeleteFunc(q.Released(r.Key), func(t *gallery.Tombstone) bool { return t.Disk != id })...)
+			}
+		}
+	}
+	return out
+}
+
 // ReadBacks returns the disks that wait for a read-back, each with the log index after which it must begin.
 func (q CustodyQueries) ReadBacks() map[gallery.DiskID]uint64 {
 	requested := map[gallery.DiskID]uint64{}
@@ -100,10 +112,7 @@ func (q CustodyQueries) Holds(k gallery.RepositoryKey, id gallery.DiskID) bool {
 // Witness returns the replica that is read back to release a disk's kept copies, or nil if none is healthy. It avoids
 // repositories whose last scrub failed, and stores that are draining.
 func (q CustodyQueries) Witness(id gallery.DiskID) *gallery.Replica {
-	healthy := slices.DeleteFunc(q.view.ReplicasOfDisk(id), func(r *gallery.Replica) bool {
-		fault, _ := q.view.ReplicaFault(r)
-		return r.State != gallery.ReplicaCompleted || fault != ""
-	})
+	healthy := slices.DeleteFunc(q.view.ReplicasOfDisk(id), func(r *gallery.Replica) bool { return q.view.Standing(r) != Good })
 	if len(healthy) == 0 {
 		return nil
 	}

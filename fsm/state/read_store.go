@@ -19,41 +19,6 @@ func (v *View) StoreNamed(region gallery.RegionName, name string) *gallery.Store
 	return nil
 }
 
-// ReplicaFault returns why a complete replica cannot be read now. The reason is empty if the replica is readable or
-// incomplete. The message names no location, so tenants may see it.
-func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
-	if !r.Whole() {
-		return "", ""
-	}
-	if s := v.Store(r.Store); s != nil && !s.Readable() {
-		condition, why := s.Condition()
-		reason := gallery.ReasonStoreUnavailable
-		if condition == gallery.StoreForbidden {
-			reason = gallery.ReasonStoreForbidden
-		}
-		return reason, fmt.Sprintf("store %s is %s: %s", s.Path(), condition, storeCause(why))
-	}
-	if fault := v.keyFault(r); fault != "" {
-		return gallery.ReasonKeyUnavailable, failuretext.RecordedCause(fault)
-	}
-	switch {
-	case r.Reason != gallery.ReasonDamaged:
-		return "", ""
-	case v.Repository(r.Repository()).RepairQueued():
-		return r.Reason, "it has corrupt or missing data; repair is queued"
-	}
-	return r.Reason, "corrupt or missing data is not repaired yet: no reachable store has it intact, or checks.repair is off"
-}
-
-// storeCause returns the public form of the reason in a store's row, without the words that repeat the store's state.
-func storeCause(reason string) string {
-	cause := failuretext.RecordedCause(reason)
-	if _, rest, found := strings.Cut(cause, "store is unavailable: "); found {
-		return rest
-	}
-	return cause
-}
-
 // ObservedStatus is VersionStatus for display: a complete replica that cannot be read now counts as Failed.
 func (v *View) ObservedStatus(version *gallery.ImageVersion) []gallery.RegionStatus {
 	var rows []gallery.Replica
@@ -76,9 +41,7 @@ func (v *View) ObservedStatus(version *gallery.ImageVersion) []gallery.RegionSta
 // LastCopies returns the sorted names of the versions and snapshots that have data on a store
 // and no readable, complete copy on any other.
 func (v *View) LastCopies(id gallery.StoreID) []string {
-	goodElsewhere := func(r *gallery.Replica) bool {
-		return r.Store != id && r.Whole() && r.Reason != gallery.ReasonDamaged && v.Readable(r)
-	}
+	goodElsewhere := func(r *gallery.Replica) bool { return r.Store != id && v.Dependable(r, Servable) }
 	var disks []gallery.DiskID
 	for _, r := range v.ReplicasOfStore(id) {
 		if r.Whole() || r.Remains() {
@@ -158,17 +121,13 @@ func (v *View) Stranded(r *gallery.Replica) bool {
 	case !r.Whole():
 		return r.Reason == gallery.ReasonNoSource
 	}
-	return r.Reason == gallery.ReasonDamaged || store != nil && store.Unserved != "" && v.Repository(r.Repository()).Unsure
+	return r.Damaged() || (store != nil && store.Unserved != "" && v.Repository(r.Repository()).Unsure)
 }
 
 // CompleteOutside reports whether one of a version's target regions other than the given one has a healthy replica of each disk.
 func (v *View) CompleteOutside(row *gallery.ImageVersion, region gallery.RegionName) bool {
-	return len(row.Imports) == 0 && slices.ContainsFunc(row.Publishing.TargetRegions, func(t gallery.TargetRegion) bool {
-		return t.Region != region && !slices.ContainsFunc(row.Disks, func(d gallery.VersionDisk) bool {
-			return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), func(r *gallery.Replica) bool {
-				return r.Key.Region == t.Region && r.State == gallery.ReplicaCompleted && r.Reason != gallery.ReasonDamaged && v.Readable(r)
-			})
-		})
+	return slices.ContainsFunc(row.Publishing.TargetRegions, func(t gallery.TargetRegion) bool {
+		return t.Region != region && v.completeIn(row, t.Region)
 	})
 }
 

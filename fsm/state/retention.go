@@ -261,14 +261,6 @@ func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrives
 }
 
 func (r *Retention) healthyAtHome(row *gallery.ImageVersion) bool {
-	healthy := func(x *gallery.Replica) bool {
-		return x.Key.Region == row.Location && x.State == gallery.ReplicaCompleted && x.Reason == "" && r.view.Readable(x)
-	}
-	for _, d := range row.Disks {
-		if !slices.ContainsFunc(r.view.ReplicasOfDisk(d.Disk), healthy) {
-			return false
-		}
-	}
 	_, targeted := row.Publishing.Target(row.Location)
-	return targeted && len(row.Imports) == 0
+	return targeted && r.view.completeIn(row, row.Location)
 }

@@ -9,3 +9,9 @@ const RetentionSparesUse = 20
 
 // RetentionKeepsArrivals is the cluster version from which retention does not undo a publish or a restore.
 const RetentionKeepsArrivals = 20
+
+// KeylessReplicas means that a replica whose region cannot unwrap its key does not justify dropping another copy.
+const KeylessReplicas = 20
+
+// FailedReadBacks means that a read-back that fails keeps the copies whose sweep waits for it, so that the sweep can go ahead.
+const FailedReadBacks = 20

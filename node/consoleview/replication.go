@@ -80,10 +80,7 @@ func (r *reader) imagesWithoutLatest() (out []console.MissingLatest) {
 func fullyReplicated(v *state.View, row *gallery.ImageVersion) bool {
 	targets := row.Publishing.Targets()
 	for _, d := range row.Disks {
-		healthy := slices.DeleteFunc(v.ReplicasOfDisk(d.Disk), func(r *gallery.Replica) bool {
-			fault, _ := v.ReplicaFault(r)
-			return r.State != gallery.ReplicaCompleted || r.Reason != "" || fault != ""
-		})
+		healthy := slices.DeleteFunc(v.ReplicasOfDisk(d.Disk), func(r *gallery.Replica) bool { return v.Standing(r) != state.Good })
 		for _, t := range targets {
 			for _, set := range t.ReplicaSets() {
 				for _, slot := range gallery.SlotNumbers(set.StorageClass, set.ReplicaCount) {

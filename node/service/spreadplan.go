@@ -73,10 +73,9 @@ func readLayout(v *state.View, region gallery.RegionName) *layout {
 			r.family.image = string(users[0].Ref.Subscription) + "/" + users[0].Ref.ImageRef.String()
 		}
 		if row.Whole() {
-			fault, _ := v.ReplicaFault(row)
 			r.from = at
 			r.added = min(r.added, row.Stored)
-			r.movable = fault == "" && v.Referred(disk.ID)
+			r.movable = v.Standing(row).In(state.Servable) && v.Referred(disk.ID)
 		}
 		if move := v.Replica(row.Key.Move()); move != nil {
 			at = cmp.Or(byID[move.Store], at)

@@ -63,15 +63,15 @@ func allDataFaults(v *state.View) []DataFault {
 func diskFault(v *state.View, disk gallery.DiskID) DataFault {
 	f := DataFault{Unreadable: true}
 	for _, r := range v.ReplicasOfDisk(disk) {
-		switch reason, _ := v.ReplicaFault(r); {
-		case r.Damaged():
+		switch v.Standing(r) {
+		case state.Damaged, state.Remains:
 			f.damaged = append(f.damaged, string(r.Key.Region))
 			f.damagedStore = r.Store
-		case reason == gallery.ReasonKeyUnavailable:
+		case state.Keyless:
 			f.withoutKey = r.Key.Region
-		case reason != "":
+		case state.Unreachable:
 			f.downStore = r.Store
-		case r.Whole():
+		case state.Good, state.Retiring:
 			f.Unreadable = false
 		}
 	}

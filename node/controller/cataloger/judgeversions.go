@@ -252,8 +252,5 @@ func (j *judge) judgeDropped() {
 
 // readable reports whether each disk of a version has a complete replica without known damage.
 func readable(v *state.View, row *gallery.ImageVersion) bool {
-	intact := func(r *gallery.Replica) bool { return r.Whole() && !r.Damaged() }
-	return !slices.ContainsFunc(row.Disks, func(d gallery.VersionDisk) bool {
-		return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), intact)
-	})
+	return !slices.ContainsFunc(row.Disks, func(d gallery.VersionDisk) bool { return !v.HasReplica(d.Disk, state.Intact) })
 }

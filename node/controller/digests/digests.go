@@ -142,9 +142,12 @@ func (c *Controller) isOwner(v *state.View, row *gallery.ImageVersion, failed *g
 	return i >= 0 && nodes[i].ID == c.o.Self
 }
 
-// isReadableIn reports whether a region has each disk of a version in a readable store.
+// isReadableIn reports whether a region has each disk of a version in a readable store. Damage does not count,
+// because a read replaces damaged chunks from other replicas.
 func isReadableIn(v *state.View, row *gallery.ImageVersion, region gallery.RegionName) bool {
-	readable := func(r *gallery.Replica) bool { return r.Key.Region == region && state.WasComplete(r) && v.Readable(r) }
+	readable := func(r *gallery.Replica) bool {
+		return r.Key.Region == region && v.Standing(r).In(state.Servable|state.Damaged|state.Remains)
+	}
 	lacks := func(d gallery.VersionDisk) bool { return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), readable) }
 	return !slices.ContainsFunc(row.Disks, lacks)
 }

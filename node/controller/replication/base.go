@@ -28,7 +28,7 @@ func baseChoice(v *state.View, disk *gallery.Disk, r *gallery.Replica) (c bases.
 			if other == nil || other.Store != r.Store || v.Disk(d.Disk).Domain != disk.Domain {
 				return false
 			}
-			return other.Whole() && other.Reason == "" && other.Finished.After(v.Cluster().Recovered)
+			return v.Standing(other).In(state.Intact) && other.Finished.After(v.Cluster().Recovered)
 		}}
 		if found := c.Siblings(1); len(found) > 0 {
 			return c, found[0].Disks[0]

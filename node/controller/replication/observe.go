@@ -312,7 +312,7 @@ func (o *observer) links(complete []*gallery.Replica) (regions []gallery.RegionN
 		switch {
 		case !o.o.Repos.Has(r.Store) && !o.reaches(region):
 			add(&all, region)
-		case !o.v.Readable(r) || r.Reason == gallery.ReasonDamaged:
+		case !o.v.Standing(r).In(state.Reachable):
 			add(&reached, region)
 		case region == o.o.Region:
 			return []gallery.RegionName{region}, false

@@ -52,7 +52,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 		origin = r.Key.Region
 		if r.Key.Region == f.Region && f.Repos.Has(r.Store) {
 			s := f.local(v, r)
-			if v.Readable(r) && r.Reason != gallery.ReasonDamaged {
+			if v.Standing(r).In(state.Reachable) {
 				local = append(local, s)
 			} else {
 				silent = append(silent, s)
@@ -125,7 +125,7 @@ func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target 
 		return false
 	}
 	healthy := func(r *gallery.Replica) bool {
-		return r.Key != target && r.Key.Region == f.Region && r.Whole() && v.Readable(r) && r.Reason != gallery.ReasonDamaged
+		return r.Key != target && r.Key.Region == f.Region && v.Standing(r).In(state.Reachable)
 	}
 	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Nodes.Reaches(n.ID) }
 	return slices.ContainsFunc(rows, healthy) && slices.ContainsFunc(storageNodes(v, f.Region), livePeer)

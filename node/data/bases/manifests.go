@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"loggia/api/sample"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
@@ -25,11 +26,11 @@ type InStores struct {
 	Repos *stores.RepositoryCache
 }
 
-// Find implements Manifests. It finds nothing in a disk that has no complete replica in a healthy store of the node.
+// Find implements Manifests. It finds nothing in a disk that has no servable replica in a store of the node.
 func (n InStores) Find(ctx context.Context, s sample.Sample, in *gallery.Disk) (map[uint64]bool, error) {
 	v := n.State.View()
 	for _, r := range v.ReplicasOfDisk(in.ID) {
-		if !r.Whole() || !v.Readable(r) || !n.Repos.Has(r.Store) {
+		if !v.Standing(r).In(state.Servable) || !n.Repos.Has(r.Store) {
 			continue
 		}
 		view, err := n.Repos.Open(ctx, v.Repository(r.Repository()))

@@ -9,6 +9,7 @@ import (
 	"loggia/api/chunks"
 	"loggia/blobstore"
 	"loggia/blobstore/compose"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
@@ -60,12 +61,12 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 			avoided:   slices.Contains(s.hints.AvoidStores, string(row.Store)),
 			otherZone: s.hints.Zone != "" && s.hints.Zone != store.Zone,
 		}
-		switch {
-		case !store.Readable():
+		switch standing := v.Standing(row); {
+		case !store.Readable(): // also if it is damaged
 			c.rank = 3
-		case !row.Whole():
+		case standing == state.Remains:
 			c.rank = 2
-		case row.Reason == gallery.ReasonDamaged:
+		case standing == state.Damaged:
 			c.rank = 1
 		}
 		out = append(out, c)

@@ -179,6 +179,6 @@ func (s *replicaSet) unserved() (local *gallery.Replica) {
 func (r *Reader) readableElsewhere(disk *gallery.Disk) bool {
 	v := r.o.State.View()
 	return slices.ContainsFunc(v.ReplicasOfDisk(disk.ID), func(row *gallery.Replica) bool {
-		return row.Key.Region != r.o.Region && row.Whole() && !row.Damaged() && v.Readable(row)
+		return row.Key.Region != r.o.Region && v.Standing(row).In(state.Reachable)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
@@ -76,7 +77,10 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk, tryDown b
 // should it wait for the base of a delta.
 func (r *Reader) onlyInDownStores(disk *gallery.Disk) bool {
 	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates()
-	isUp := func(c candidate) bool { return !c.row.Damaged() && r.o.Repos.Down(c.row.Store) == nil }
+	v := r.o.State.View()
+	isUp := func(c candidate) bool {
+		return v.Standing(c.row).In(state.Intact) && r.o.Repos.Down(c.row.Store) == nil
+	}
 	return !slices.ContainsFunc(candidates, isUp) && !r.readableElsewhere(disk)
 }
 

@@ -179,6 +179,6 @@ func checkNoDataIn(view *state.View, name gallery.RegionName, allowKept bool) er
 // healthyInOtherRegion reports whether another region has a healthy replica of the same disk.
 func healthyInOtherRegion(view *state.View, r *gallery.Replica) bool {
 	return slices.ContainsFunc(view.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool {
-		return o.Key.Region != r.Key.Region && replicas.ReplicaHealthy(view, o)
+		return o.Key.Region != r.Key.Region && replicas.Dependable(view, o, state.Servable)
 	})
 }

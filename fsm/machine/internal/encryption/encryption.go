@@ -225,6 +225,9 @@ func dataKeyReport(e *apply.Entry, c *command.DataKeyReport) (*apply.None, error
 	}
 	k.Unreadable = c.Unreadable && c.Error != ""
 	state.Put(e.Tx, &row)
+	if !k.Unreadable && e.Knows(feature.KeylessReplicas) {
+		replicas.KeyReturned(e.Tx, c.Region, row.Domain)
+	}
 	return nil, nil
 }
 

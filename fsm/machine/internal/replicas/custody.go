@@ -16,7 +16,7 @@ func replicaReadBack(e *apply.Entry, c *command.ReplicaReadBack) (*apply.None, e
 	if r == nil || r.Store != c.Store {
 		return nil, apply.NotFound("replica", c.Replica)
 	}
-	if r.State != gallery.ReplicaCompleted || !ReplicaHealthy(e.View, r) {
+	if !Dependable(e.View, r, state.Good) {
 		return nil, apply.Fail(gallery.ErrConflict, c.Replica.String(), "it is no longer complete and healthy")
 	}
 	releaseCopies(e.Tx, r.Key.Disk, c.Began)

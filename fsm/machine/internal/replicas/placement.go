@@ -59,10 +59,13 @@ func newMove(tx *state.Tx, r *gallery.Replica) *gallery.Replica {
 	}
 }
 
-// ReplicaHealthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version
-// 10 on, readable and not known to be damaged. A handler that makes a replica healthy must call reconcileDisk.
-func ReplicaHealthy(view *state.View, r *gallery.Replica) bool {
-	return r.Whole() && (!apply.Knows(view, feature.StoreOperations) || r.Reason != gallery.ReasonDamaged && view.Readable(r))
+// Dependable is View.Dependable for handlers that are older than cluster version 10. Until then, damage and outages did
+// not count.
+func Dependable(view *state.View, r *gallery.Replica, accepted state.Standing) bool {
+	if !apply.Knows(view, feature.StoreOperations) {
+		return r.State == gallery.ReplicaCompleted || (r.State == gallery.ReplicaRetiring && state.Retiring.In(accepted))
+	}
+	return view.Dependable(r, accepted)
 }
 
 func mustMove(view *state.View, r *gallery.Replica) bool {
@@ -84,7 +87,7 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	if writable && !outOfSpace(tx.View, r) {
 		return
 	}
-	healthy := func(r *gallery.Replica) bool { return ReplicaHealthy(tx.View, r) }
+	healthy := func(r *gallery.Replica) bool { return tx.Dependable(r, state.Servable) }
 	if r.Remains() && !slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), healthy) {
 		return // its remaining data may be the only source
 	}

@@ -143,11 +143,19 @@ func reconcileDisk(tx *state.Tx, disk gallery.DiskID) {
 	UpdateDiskOperations(tx, disk)
 }
 
+// KeyReturned reconciles the disks that may have waited for a region to unwrap the key of a domain.
+func KeyReturned(tx *state.Tx, region gallery.RegionName, domain gallery.Domain) {
+	unsettled := func(r *gallery.Replica) bool { return r.State != gallery.ReplicaCompleted }
+	for _, r := range tx.ReplicasOfRegion(region) {
+		if r.Domain == domain && slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), unsettled) {
+			reconcileDisk(tx, r.Key.Disk)
+		}
+	}
+}
+
 func reconcileReplicas(tx *state.Tx, disk gallery.DiskID) {
 	rows := tx.ReplicasOfDisk(disk)
-	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool {
-		return r.State == gallery.ReplicaCompleted && ReplicaHealthy(tx.View, r)
-	})
+	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool { return Dependable(tx.View, r, state.Good) })
 	anyComplete := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
 	for _, r := range rows {
 		switch {

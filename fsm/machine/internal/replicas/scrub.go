@@ -114,8 +114,7 @@ func takeTable(tx *state.Tx, id, from gallery.DiskID) bool {
 	disk := *tx.Disk(id)
 	twin := tx.Disk(from)
 	all := tx.ReplicasOfDisk(id)
-	if twin == nil || twin.Root != disk.Root || twin.Domain != disk.Domain ||
-		slices.ContainsFunc(all, func(r *gallery.Replica) bool { return r.Whole() && !r.Damaged() }) {
+	if twin == nil || twin.Root != disk.Root || twin.Domain != disk.Domain || tx.HasReplica(id, state.Intact) {
 		return false
 	}
 	disk.Table = twin.Table
@@ -130,7 +129,7 @@ func takeTable(tx *state.Tx, id, from gallery.DiskID) bool {
 }
 
 func clearDamage(tx *state.Tx, r *gallery.Replica) {
-	if r.Whole() && r.Reason == gallery.ReasonDamaged {
+	if tx.Standing(r) == state.Damaged {
 		row := *r
 		row.Reason = ""
 		state.Put(tx, &row)

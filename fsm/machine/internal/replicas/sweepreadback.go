@@ -15,13 +15,18 @@ func keepUnverifiableCopies(tx *state.Tx, k gallery.RepositoryKey) {
 	}
 	for _, t := range state.Custody(tx.View).Released(k) {
 		if state.Custody(tx.View).Witness(t.Disk) == nil {
-			state.Delete(tx, t)
-			row := *t
-			row.Kept = true
-			row.Index = tx.Index()
-			state.Put(tx, &row)
+			keepAgain(tx, t)
 		}
 	}
+}
+
+// keepAgain turns a released copy into a kept one, which needs a new read-back.
+func keepAgain(tx *state.Tx, t *gallery.Tombstone) {
+	state.Delete(tx, t)
+	row := *t
+	row.Kept = true
+	row.Index = tx.Index()
+	state.Put(tx, &row)
 }
 
 // requestSweepReadBacks asks for a read-back of each disk whose released copy a repository's sweep would delete.
