@@ -214,7 +214,7 @@ func (p *prober) expiry(ctx context.Context) error {
 		p.found.ExpiryRules, err = e.ExpiryRules(ctx)
 		return err
 	})
-	if errors.Is(err, blobstore.ErrForbidden) {
+	if errors.Is(err, blobstore.ErrForbidden) || errors.Is(err, errors.ErrUnsupported) {
 		return nil // the settings step warns about it
 	}
 	return err

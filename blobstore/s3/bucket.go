@@ -20,7 +20,10 @@ func (s *Store) lifecycle(ctx context.Context) (lifecycleEffects, error) {
 	var doc []byte
 	_, err := s.core.GetBucketLifecycle(context.WithValue(ctx, rawLifecycleKey{}, &doc), s.bucket)
 	if doc == nil {
-		return lifecycleEffects{}, wrap(ctx, "lifecycle", "", s.ignoreUnset(ctx, err))
+		if err = s.ignoreUnset(ctx, err); rejected(err) {
+			return lifecycleEffects{}, fmt.Errorf("s3 lifecycle: %w: %w", errors.ErrUnsupported, classify(err))
+		}
+		return lifecycleEffects{}, wrap(ctx, "lifecycle", "", err)
 	}
 	effects, err := parseLifecycle(doc, s.prefix)
 	return effects, wrap(ctx, "lifecycle", "", err)
@@ -81,7 +84,10 @@ func (s *Store) Warnings(ctx context.Context) []string {
 			"delete image data, as a cloud tier of Ceph does: remove the rule unless objects in that class stay readable",
 			effects.unknownClass))
 	}
-	if effects.tiering {
+	if effects.mayArchive {
+		warnings = append(warnings, "a lifecycle rule moves objects to INTELLIGENT_TIERING: keep its archive tiers off, "+
+			"because they make image data unreadable")
+	} else if effects.tiering {
 		warnings = append(warnings, "a lifecycle rule moves objects to another storage class: reads and scrubs may cost more")
 	}
 

@@ -105,7 +105,7 @@ func codeKind(code string) error {
 	return nil
 }
 
-// codes maps the relevant error codes of AWS, MinIO, Ceph RGW, Garage, SeaweedFS, versitygw and Wasabi.
+// codes maps the relevant error codes of AWS, MinIO, Ceph RGW, Garage, SeaweedFS, versitygw, Wasabi and R2.
 var codes = map[string]error{
 	"NoSuchKey": blobstore.ErrNotFound,
 
@@ -115,12 +115,13 @@ var codes = map[string]error{
 	"RequestTimeTooSkewed": blobstore.ErrForbidden, "RequestExpired": blobstore.ErrForbidden,
 	"AuthorizationHeaderMalformed": blobstore.ErrForbidden, "InvalidSecurity": blobstore.ErrForbidden,
 	"XAdminUserNotFound": blobstore.ErrForbidden, "NotSignedUp": blobstore.ErrForbidden, "UserSuspended": blobstore.ErrForbidden,
+	"ExpiredRequest": blobstore.ErrForbidden,
 
 	"SlowDown": blobstore.ErrThrottled, "SlowDownRead": blobstore.ErrThrottled, "SlowDownWrite": blobstore.ErrThrottled,
 	"Throttling": blobstore.ErrThrottled, "ThrottlingException": blobstore.ErrThrottled, "RequestThrottled": blobstore.ErrThrottled,
 	"RequestLimitExceeded": blobstore.ErrThrottled, "TooManyRequests": blobstore.ErrThrottled,
-	"BandwidthLimitExceeded": blobstore.ErrThrottled,
-	"ServiceUnavailable":     blobstore.ErrThrottled, "OperationAborted": blobstore.ErrUnavailable,
+	"BandwidthLimitExceeded": blobstore.ErrThrottled, "RequestRateLimitExceeded": blobstore.ErrThrottled,
+	"ServiceUnavailable": blobstore.ErrThrottled, "OperationAborted": blobstore.ErrUnavailable,
 
 	// AWS returns this when another request for the key is under way. That request may fail, so the key need not exist.
 	"ConditionalRequestConflict": blobstore.ErrUnavailable,

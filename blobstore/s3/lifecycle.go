@@ -40,6 +40,8 @@ type lifecycleRule struct {
 		NumberOfNewerVersions   int
 		DaysSinceNoncurrentTime *int
 		NoncurrentTimeBefore    string
+		DaysSinceCustomTime     *int
+		CustomTimeBefore        string
 		MatchesPrefix           []struct {
 			Text     string   `xml:",chardata"`
 			Prefixes []string `xml:"Prefix"`
@@ -56,6 +58,7 @@ func (t lifecycleTag) isSet() bool { return t.Key != "" }
 type lifecycleEffects struct {
 	destructive       []string // rules that delete objects or make them unreadable
 	tiering           bool     // a rule moves objects to a class that stays readable
+	mayArchive        bool     // that class has optional tiers that are offline
 	unknownClass      string   // a rule moves objects to this class, which may not stay readable
 	expiresNoncurrent bool     // a rule removes the deleted versions of all objects
 }
@@ -76,8 +79,7 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 	for i, rule := range config.Rules {
 		all := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(prefix, p) })
 		some := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(p, prefix) })
-		needsTags := slices.ContainsFunc(slices.Concat(rule.Tags, rule.AndTags), lifecycleTag.isSet) // Loggia tags no object
-		if strings.EqualFold(rule.Status, "Disabled") || needsTags || !all && !some {
+		if strings.EqualFold(rule.Status, "Disabled") || rule.needsMetadata() || (!all && !some) {
 			continue
 		}
 
@@ -98,6 +100,7 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 			effects.unknownClass = cmp.Or(rule.Transitions[unknown], "(none)")
 		case len(rule.Transitions) > 0 || rule.Action.SetStorageClass != "": // every class of Google's is online
 			effects.tiering = true
+			effects.mayArchive = effects.mayArchive || slices.ContainsFunc(rule.Transitions, hasArchiveTiers)
 		}
 	}
 	return effects, nil
@@ -115,6 +118,12 @@ func (r lifecycleRule) prefixes() []string {
 		}
 	}
 	return prefixes
+}
+
+// needsMetadata reports whether a rule matches only objects with a tag or a custom time. Loggia sets neither.
+func (r lifecycleRule) needsMetadata() bool {
+	return slices.ContainsFunc(slices.Concat(r.Tags, r.AndTags), lifecycleTag.isSet) ||
+		r.Condition.DaysSinceCustomTime != nil || r.Condition.CustomTimeBefore != ""
 }
 
 func (r lifecycleRule) deletes() bool {
@@ -144,6 +153,10 @@ func (r lifecycleRule) noncurrentOnly() bool {
 func needsRestore(class string) bool {
 	class = strings.ToUpper(strings.TrimSpace(class))
 	return class == "GLACIER" || strings.Contains(class, "ARCHIVE")
+}
+
+func hasArchiveTiers(class string) bool {
+	return strings.EqualFold(strings.TrimSpace(class), "INTELLIGENT_TIERING")
 }
 
 // onlineClasses are the storage classes of AWS and Google whose objects stay readable.

@@ -81,6 +81,7 @@ func TestErrorResponsesAreClassified(t *testing.T) {
 		{403, "RequestTimeTooSkewed", blobstore.ErrForbidden}, {403, "SomethingNew", blobstore.ErrForbidden},
 		{503, "SlowDown", blobstore.ErrThrottled}, {503, "SomethingNew", blobstore.ErrThrottled}, {429, "TooManyRequests", blobstore.ErrThrottled},
 		{429, "SomethingNew", blobstore.ErrThrottled}, {503, "RequestLimitExceeded", blobstore.ErrThrottled},
+		{403, "RequestRateLimitExceeded", blobstore.ErrThrottled}, {400, "ExpiredRequest", blobstore.ErrForbidden},
 		{507, "XMinioStorageFull", blobstore.ErrFull}, {403, "QuotaExceeded", blobstore.ErrFull}, {507, "SomethingNew", blobstore.ErrFull},
 		{400, "XMinioAdminBucketQuotaExceeded", blobstore.ErrFull}, {507, "InsufficientStorage", blobstore.ErrFull},
 		{500, "InternalError", blobstore.ErrUnavailable}, {502, "SomethingNew", blobstore.ErrUnavailable}, {504, "SomethingNew", blobstore.ErrUnavailable},

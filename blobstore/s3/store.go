@@ -71,6 +71,9 @@ func Open(o Options) (*Store, error) {
 		return nil, fmt.Errorf("s3: %w", err)
 	}
 
+	// By default, minio-go replaces an AWS endpoint with its dual-stack name, which private DNS and allow lists do not cover.
+	client.SetS3EnableDualstack(strings.Contains(host, ".dualstack."))
+
 	s.core = minio.Core{Client: client}
 	if o.Prefix != "" {
 		s.prefix = o.Prefix + "/"

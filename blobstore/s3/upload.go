@@ -42,7 +42,10 @@ func (s *Store) Upload(ctx context.Context, key string, body io.Reader, size int
 		return err
 	}
 	if err := m.write(ctx, body, size); err != nil {
-		m.abort(ctx)
+		if abortErr := m.abort(ctx); abortErr != nil {
+			return fmt.Errorf("%w; its parts stay in the bucket, because the upload could not be aborted (%s)", err,
+				blobstore.KindOf(abortErr))
+		}
 		return err
 	}
 	s.usage.written.Add(size)
@@ -100,10 +103,14 @@ func (m *multipart) addPart(ctx context.Context, data []byte) error {
 }
 
 // abort frees the parts if it can, even if ctx has ended.
-func (m *multipart) abort(ctx context.Context) {
+func (m *multipart) abort(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
-	_ = m.s.retries.Brief().Do(ctx, "delete", m.key, func() error {
-		return wrap(ctx, "abort upload", m.key, m.s.core.AbortMultipartUpload(ctx, m.s.bucket, m.s.prefix+m.key, m.id))
+	return m.s.retries.Brief().Do(ctx, "delete", m.key, func() error {
+		err := m.s.core.AbortMultipartUpload(ctx, m.s.bucket, m.s.prefix+m.key, m.id)
+		if code(err) == "NoSuchUpload" {
+			return nil
+		}
+		return wrap(ctx, "abort upload", m.key, err)
 	})
 }
