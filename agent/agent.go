@@ -95,18 +95,17 @@ type agent struct {
 	matchesNoted chan struct{}
 	started      bool // the first exchange is over
 
-	mu          sync.Mutex // guards the rest
-	workers     []*worker  // only the goroutine of Run replaces it and patterns, and so reads them without the lock
-	patterns    []*pattern
-	unsupported bool   // the last response came from a node that ignores patterns
-	retry       uint64 // the last one requested, which only the syncer writes
-	journal     journal
-	saved       string // the journal as it is on disk
-	reported    []v1.ImageReport
-	unlisted    []v1.RevokedVersion // held versions that the report has no room for
-	sequence    uint64
-	changed     chan struct{}       // closed when the report changes
-	revoked     []v1.RevokedVersion // from the last response to a report
+	mu       sync.Mutex // guards the rest
+	workers  []*worker  // only the goroutine of Run replaces it and patterns, and so reads them without the lock
+	patterns []*pattern
+	retry    uint64 // the last one requested, which only the syncer writes
+	journal  journal
+	saved    string // the journal as it is on disk
+	reported []v1.ImageReport
+	unlisted []v1.RevokedVersion // held versions that the report has no room for
+	sequence uint64
+	changed  chan struct{}       // closed when the report changes
+	revoked  []v1.RevokedVersion // from the last response to a report
 
 	learned, stored connection // what the client uses, and what is on disk
 }

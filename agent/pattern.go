@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +20,6 @@ type Matcher interface {
 var (
 	errNoMatch = &gallery.Error{Kind: gallery.ErrNotFound,
 		Message: "no image in this host's scope matches; check the gallery, the channel and the scope"}
-	errNoPatterns = errors.New("the node does not support * in follow; upgrade the cluster, or list the images in the agent's file")
 )
 
 // pattern is an entry that follows GALLERY/*/CHANNEL.
@@ -57,8 +55,7 @@ func (a *agent) namesOf(p Image) []string {
 func (a *agent) noteMatches(result v1.AgentSyncResult) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.unsupported = result.Matches == nil
-	if !a.unsupported {
+	if result.Matches != nil {
 		matches := map[string][]string{}
 		for _, p := range a.patterns {
 			names := result.Matches[p.Follow()]
@@ -97,9 +94,7 @@ func (a *agent) expand() (images []Image, patterns []*pattern) {
 
 		p := &pattern{Image: image}
 		patterns = append(patterns, p)
-		if names, told := a.journal.Matches[p.Follow()]; a.unsupported {
-			p.err = errNoPatterns
-		} else if told && len(names) == 0 {
+		if names, told := a.journal.Matches[p.Follow()]; told && len(names) == 0 {
 			p.err = errNoMatch
 		}
 

@@ -66,10 +66,9 @@ func TestPatternRunsOnce(t *testing.T) {
 	test(t, func(h *host) {
 		h.install("1.0.0")
 		h.followAll()
-		h.onceFails("does not support *")
-		h.wantNames(2, 0) // the entry that the pattern has replaced, and the error
 		h.match()
 		h.onceFails("no image in this host's scope")
+		h.wantNames(1, 1) // the error, and the entry that the pattern has replaced
 		h.match("i", "j", "J", "", "../x", "-rf", "a b", "*", strings.Repeat("x", 81))
 		before := h.count("match")
 		h.onceFails("cannot follow the image")

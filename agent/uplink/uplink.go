@@ -245,11 +245,8 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 		return ctx.Err()
 	case poll.Err() != nil:
 		return errReportChanged
-	case errors.Is(err, gallery.ErrNotFound):
-		return fmt.Errorf("the cluster does not support host agents; upgrade it, or use loggia pull --follow: %w", err)
 	case errors.Is(err, gallery.ErrUnauthenticated):
-		return fmt.Errorf("the cluster refuses the token; get a new one with loggia host add or loggia host rotate, "+
-			"or upgrade the node if its release has no hosts: %w", err)
+		return fmt.Errorf("the cluster refuses the token; get a new one with loggia host add or loggia host rotate: %w", err)
 	}
 	return err
 }

@@ -210,7 +210,7 @@ func (c *Client) ResumeDownloads(ctx context.Context) error {
 	return c.do(ctx, call{method: post, path: "/v1/downloads/resume"})
 }
 
-// QueryStatus is Status with filters and paging. Nodes of earlier releases ignore the query and send no Summary.
+// QueryStatus is Status with filters and paging.
 func (c *Client) QueryStatus(ctx context.Context, q v1.StatusQuery) (v1.Status, error) {
 	page, err := fetch[v1.Status](ctx, c, "/v1/status", q.Values())
 	if err == nil && page.Next != "" && page.Next == q.After {

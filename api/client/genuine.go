@@ -18,7 +18,7 @@ import (
 // checkSuccess fails unless a 2xx response comes from a node. Firewalls and captive portals answer with 200 too. Unless
 // the call is a stream, checkSuccess reads the body and replaces it with a copy.
 //
-// A node sets v1.PositionHeader, but releases up to 0.3.0 do not, and a proxy may drop it. A response without the
+// A node sets v1.PositionHeader, but a proxy may drop it. A response without the
 // header is accepted only if its status and body look like those of a node.
 func (c *Client) checkSuccess(ctx context.Context, base *url.URL, k call, resp *http.Response) error {
 	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))

@@ -35,24 +35,11 @@ func unsupported(resp *http.Response, e v1.Error) string {
 		return code
 	}
 	if resp.StatusCode != http.StatusMethodNotAllowed {
-		return unsupportedWithoutCode(resp.StatusCode, e)
+		return ""
 	}
 	plain := strings.HasPrefix(resp.Header.Get("Content-Type"), "text/plain") // proxies send HTML
 	if e.Code != "" || resp.Header.Get("Allow") != "" && plain {
 		return v1.UnsupportedRoute
-	}
-	return ""
-}
-
-// unsupportedWithoutCode recognizes the messages of releases up to 0.10.0, which send no code.
-func unsupportedWithoutCode(status int, e v1.Error) string {
-	noRoute := e.Message == e.Resource+": no such route" || strings.HasPrefix(e.Message, "No API exists at the path ")
-	_, field, noField := strings.Cut(e.Message, "json: unknown field ")
-	switch {
-	case status == http.StatusNotFound && noRoute:
-		return v1.UnsupportedRoute
-	case status == http.StatusBadRequest && e.Target == "body" && noField:
-		return v1.UnsupportedField + field
 	}
 	return ""
 }

@@ -62,8 +62,7 @@ func (p *positions) note(k call, required v1.Position, resp *http.Response) {
 }
 
 // Position returns the newest cluster state that the client has seen. The client reads no older state from any node,
-// unless a leader confirms that state as current, as in a cluster that was rebuilt. Nodes of releases up to 0.3.0
-// neither report nor enforce positions.
+// unless a leader confirms that state as current, as in a cluster that was rebuilt.
 func (c *Client) Position() v1.Position {
 	c.seen.mu.Lock()
 	defer c.seen.mu.Unlock()

@@ -81,7 +81,6 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 			tell(fmt.Sprintf("requests keep ending after %v, which suggests that a proxy has a time limit; "+
 				"sending fewer and smaller batches, and if that fails too, raise the proxy's timeout", limit.Round(time.Second)))
 		}
-		c.Close()   // nodes up to 0.7.0 fail each request on a connection whose previous request timed out
 		o.Early = 0 // do not read ahead for a node that may not return
 		if attempt > 0 || refusals > 0 {
 			c.Next()
@@ -191,7 +190,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 		if p.request, err = p.ask(ctx, false); err != nil {
 			return err
 		}
-		err = p.create(ctx)
+		p.upload, err = p.c.OpenUpload(ctx, p.request)
 		elsewhere := errors.Is(err, gallery.ErrElsewhere) // an earlier run began it in another region
 		if elsewhere {
 			_ = p.c.AbandonUpload(ctx, p.request.ID) // otherwise it expires
@@ -202,7 +201,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 			if p.request, err = p.ask(ctx, true); err != nil {
 				return err
 			}
-			if err = p.create(ctx); err != nil {
+			if p.upload, err = p.c.OpenUpload(ctx, p.request); err != nil {
 				return err
 			}
 		}
@@ -227,16 +226,6 @@ func (p *publishing) open(ctx context.Context) (err error) {
 		return errCompleted
 	}
 	return nil
-}
-
-// create opens the upload of p.request.
-func (p *publishing) create(ctx context.Context) (err error) {
-	p.upload, err = p.c.OpenUpload(ctx, p.request)
-	if LacksField(err, "location") {
-		p.request.Location = ""
-		p.upload, err = p.c.OpenUpload(ctx, p.request)
-	}
-	return err
 }
 
 // endedWithoutDisk reports whether an upload was abandoned, or its disk has since been deleted.

@@ -23,8 +23,7 @@ func (c *Client) PreviewRetention(ctx context.Context, g, i string, p v1.Retenti
 	return out, err
 }
 
-// VersionNeeds says for each version of a definition, highest first, whether a region should get it. Releases up to 0.9.0
-// lack the route.
+// VersionNeeds says for each version of a definition, highest first, whether a region should get it.
 func (c *Client) VersionNeeds(ctx context.Context, g, i, region string) (v1.List[v1.VersionNeed], error) {
 	return fetch[v1.List[v1.VersionNeed]](ctx, c, retentionPath(g, i)+"/needs", url.Values{"region": {region}})
 }
@@ -34,7 +33,7 @@ func (c *Client) PutRetention(ctx context.Context, g, i string, p v1.RetentionPo
 	return c.PutRetentionIf(ctx, g, i, p, Precondition{})
 }
 
-// PutRetentionIf is PutRetention with a condition on the definition's etag. Older servers ignore the condition.
+// PutRetentionIf is PutRetention with a condition on the definition's etag.
 func (c *Client) PutRetentionIf(ctx context.Context, g, i string, p v1.RetentionPolicy, when Precondition) (v1.Retention, error) {
 	return store[v1.Retention](ctx, c, retentionPath(g, i), p, when)
 }

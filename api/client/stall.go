@@ -19,7 +19,7 @@ import (
 const stallTimeout = time.Minute
 
 // These are the values of call.slow. Each is the number of stall timeouts for which a silent call is kept open if the
-// node responds but cannot tell whether it is working on the call. Releases up to 0.7.0 cannot tell.
+// address responds but does not say whether a node is working on the call, as a proxy may.
 const (
 	slowCall     = 15
 	verySlowCall = 24 * 60
@@ -88,9 +88,6 @@ func (c *Client) working(ctx context.Context, base *url.URL, id string) (working
 		case r := <-results:
 			if r.state != nil {
 				return r.state.Running && r.state.BlockedSeconds < limit.Seconds(), true
-			}
-			if r.status == http.StatusNotFound { // an earlier release
-				return false, false
 			}
 			responded = responded || r.status != 0
 		case <-ctx.Done():

@@ -20,7 +20,7 @@ func (c *Client) Stores(ctx context.Context, region string) (v1.List[v1.StoreSta
 	return fetch[v1.List[v1.StoreStatus]](ctx, c, "/v1/stores", url.Values{"region": {region}})
 }
 
-// StoresWithUsage is Stores with their Usage, which takes up to 3 seconds longer. A node of an earlier release omits it.
+// StoresWithUsage is Stores with their Usage, which takes up to 3 seconds longer.
 func (c *Client) StoresWithUsage(ctx context.Context, region string) (v1.List[v1.StoreStatus], error) {
 	return fetch[v1.List[v1.StoreStatus]](ctx, c, "/v1/stores", url.Values{"region": {region}, "usage": {"true"}})
 }

@@ -15,12 +15,12 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Outline implements lazy.PartSource. It counts as the start of a download.
+// Outline implements lazy.Source. It counts as the start of a download.
 func (d *Disk) Outline(ctx context.Context, maxChunks int64, read func(pull.NodeReader) error) error {
 	return d.readTreePart(ctx, url.Values{v1.OutlineAboveParam: {strconv.FormatInt(maxChunks, 10)}}, true, read)
 }
 
-// Leaves implements lazy.PartSource, for at most v1.MaxTreeSpans spans.
+// Leaves implements lazy.Source, for at most v1.MaxTreeSpans spans.
 func (d *Disk) Leaves(ctx context.Context, spans []int64, read func(pull.NodeReader) error) error {
 	numbers := make([]string, len(spans))
 	for i, span := range spans {
@@ -29,8 +29,7 @@ func (d *Disk) Leaves(ctx context.Context, spans []int64, read func(pull.NodeRea
 	return d.readTreePart(ctx, url.Values{v1.SpansParam: {strings.Join(numbers, ",")}}, false, read)
 }
 
-// readTreePart calls read with each response, until one has arrived in full. It cannot resume as Tree does, because a
-// node of an earlier release ignores the query, so two responses may hold different tree nodes.
+// readTreePart calls read with each response, until one has arrived in full. Unlike Tree, it does not resume.
 func (d *Disk) readTreePart(ctx context.Context, query url.Values, counted bool, read func(pull.NodeReader) error) error {
 	progress := time.Now()
 	furthest := 0

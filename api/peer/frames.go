@@ -31,8 +31,7 @@ func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.D
 	return c.frames(ctx, node, FrameParams{Disk: disk}, pool, want, fn)
 }
 
-// RepairFrames is like Frames, but the node searches everything that it stores in the disk's deduplication domain. A
-// node of an older release searches only its replica of the disk.
+// RepairFrames is like Frames, but the node searches everything that it stores in the disk's deduplication domain.
 func (c *Client) RepairFrames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool,
 	want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	return c.frames(ctx, node, FrameParams{Disk: disk, Repair: true}, pool, want, fn)

@@ -127,8 +127,7 @@ type LinkExchange struct {
 	Cursor uint64    `json:"cursor"`
 	Rows   []LinkRow `json:"rows"`
 
-	// A request may seek nodes. The response then says how long ago the responder last heard of each, if it has. Heard
-	// is nil in the response of 0.9.0.
+	// A request may seek nodes. The response then says how long ago the responder last heard of each, if it has.
 	Sought []gallery.NodeID                 `json:"sought,omitempty"`
 	Heard  map[gallery.NodeID]time.Duration `json:"heard,omitzero"`
 }

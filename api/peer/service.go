@@ -82,7 +82,7 @@ type Live struct {
 	Step   string           `json:"step,omitempty"`
 	Error  string           `json:"error,omitempty"` // of its last attempt
 
-	// A replica that waits has its disk in Waiting, where older nodes do not look. Slot, Step and Note describe it.
+	// A replica that waits has its disk in Waiting. Slot, Step and Note describe it.
 	// A transfer has a Note, and may have a Step, while its store holds it back.
 	Waiting   gallery.DiskID `json:"waiting,omitempty"`
 	Note      string         `json:"note,omitempty"`

@@ -19,7 +19,7 @@ type Serving struct {
 // ServingSource describes the local node.
 type ServingSource interface{ Serving() Serving }
 
-// Serving requests a node's settings. It fails for a node of release 0.8.0 or earlier.
+// Serving requests a node's settings.
 func (c *Client) Serving(ctx context.Context, node gallery.NodeID) (out Serving, err error) {
 	err = c.json(ctx, http.MethodGet, node, servingPath, &out)
 	return out, err

@@ -21,7 +21,7 @@ type StoredBytes struct {
 	Note     string    `json:"note,omitempty"` // why Bytes is unknown or outdated
 }
 
-// StoredBytes asks a node to measure one of its stores, as of a log index. It fails for release 0.9.0 and earlier.
+// StoredBytes asks a node to measure one of its stores, as of a log index.
 func (c *Client) StoredBytes(ctx context.Context, node gallery.NodeID, store gallery.StoreID, index uint64) (out StoredBytes, err error) {
 	query := url.Values{"store": {string(store)}, "index": {strconv.FormatUint(index, 10)}}
 	err = c.json(ctx, http.MethodGet, node, storedBytesPath+"?"+query.Encode(), &out)

@@ -13,7 +13,7 @@ type Evidence struct {
 	Index      uint64    `json:"index"`
 	Findings   []Finding `json:"findings"`
 	More       int       `json:"more,omitempty"` // counts the findings that were left out
-	// Settings is true if the node compares settings, which release 0.8.0 does not.
+	// Settings is always true. Only nodes of release 0.11.0 read it.
 	Settings bool `json:"settings,omitempty"`
 }
 

@@ -32,9 +32,6 @@ func checkGuarded(r *http.Request, body []byte, fields []reflect.StructField) er
 		return bad(err)
 	}
 	for _, field := range fields {
-		if field.Tag.Get("sentEmpty") != "" && fromGoClient(r) {
-			continue
-		}
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		for key, value := range values {
 			text, isText := value.(string)
@@ -48,12 +45,4 @@ func checkGuarded(r *http.Request, body []byte, fields []reflect.StructField) er
 		}
 	}
 	return nil
-}
-
-// fromGoClient reports whether the CLI or package client may have sent a request. Their older releases send "" for some
-// fields that the user has omitted, so checkGuarded must accept that from them. The struct tag `sentEmpty` marks such a
-// field, and names the last release that does so. Trusting the User-Agent is safe here, because any caller may omit the
-// field.
-func fromGoClient(r *http.Request) bool {
-	return strings.HasPrefix(r.UserAgent(), "loggia/") || strings.HasPrefix(r.UserAgent(), "Go-http-client/")
 }

@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Header carries a sample in a request. Nodes up to 0.10.0 ignore it, but would refuse a new member of the body.
+// Header carries a sample in a request.
 const Header = "Loggia-Sample"
 
 const (

@@ -62,7 +62,7 @@ type Policy struct {
 func (p Policy) Verify(ctx context.Context, cl *client.Client, n Name, v v1.Version,
 	actions []v1.CustomAction) (signature.PublicKey, error) {
 	list, err := cl.Signatures(ctx, n.Gallery, n.Image, v.Name)
-	if errors.Is(err, gallery.ErrNotFound) { // deleted just now, or a cluster of an earlier release
+	if errors.Is(err, gallery.ErrNotFound) { // deleted just now
 		return untrusted(n, v, fmt.Errorf("the cluster has no signatures for it: %w", err))
 	} else if err != nil {
 		return signature.PublicKey{}, err

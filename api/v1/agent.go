@@ -44,7 +44,7 @@ type AgentSyncResult struct {
 	// Revoked lists the report's held versions that are revoked, or were when they were deleted.
 	Revoked []RevokedVersion `json:"revoked,omitempty"`
 	// Matches has the names of the images that each of the report's patterns matches in the host's scope. A list that is cut
-	// short still has those that the report follows. Nodes of release 0.4.0 omit it.
+	// short still has those that the report follows.
 	Matches map[string][]string `json:"matches,omitempty"`
 	// Retry changes when an operator asks the agent to end its backoff. A restore can lower it.
 	Retry uint64 `json:"retry,omitempty"`
@@ -88,8 +88,7 @@ type AgentReport struct {
 	Platform string        `json:"platform,omitempty"` // such as linux/amd64
 	Region   string        `json:"region,omitempty"`   // in which it resolves names; default: the last reported, or the node's
 	Images   []ImageReport `json:"images,omitempty"`
-	// RetiredImages count towards MaxReportImages. They are apart from Images, because nodes of release 0.4.0 would take
-	// them for followed names.
+	// RetiredImages count towards MaxReportImages.
 	RetiredImages []ImageReport `json:"retiredImages,omitempty"`
 	// Patterns are up to MaxReportImages names of the form GALLERY/*/CHANNEL. One that has an error or no match is also in
 	// Images, or in Overflow if Images is full.

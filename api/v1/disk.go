@@ -56,7 +56,7 @@ const (
 // UncountedHeader, set to "1", says that a request for a disk's tree does not start a download.
 const UncountedHeader = "Loggia-Uncounted"
 
-// Query parameters that select a part of a disk's tree. Nodes of earlier releases ignore them and send the whole tree.
+// Query parameters that select a part of a disk's tree.
 const (
 	OutlineAboveParam = "outlineAbove" // omit the leaves if the disk has more chunks than this
 	SpansParam        = "spans"        // send only the leaves of these spans, which are separated by commas

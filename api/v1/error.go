@@ -28,7 +28,7 @@ type Error struct {
 }
 
 // UnsupportedHeader marks the refusal of a request that the node's release does not know. Its value is UnsupportedRoute,
-// or UnsupportedField followed by the quoted name of a field of the body. Releases up to 0.10.0 do not send it.
+// or UnsupportedField followed by the quoted name of a field of the body.
 const (
 	UnsupportedHeader = "Loggia-Unsupported"
 	UnsupportedRoute  = "route"

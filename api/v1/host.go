@@ -29,6 +29,7 @@ type Host struct {
 	ServedFrom  string      `json:"servedFrom,omitempty"` // set once it has used only other regions' nodes for 10 minutes
 	Hostname    string      `json:"hostname,omitempty"`
 	Agent       string      `json:"agent,omitempty"`
+	OldAgent    bool        `json:"oldAgent,omitempty"` // Agent is older than the release before the node's; the host is still served
 	Platform    string      `json:"platform,omitempty"`
 	Duplicate   bool        `json:"duplicate,omitempty"` // several agents have used its credential recently
 	Images      []HostImage `json:"images,omitempty"`

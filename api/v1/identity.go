@@ -18,7 +18,7 @@ type Identity struct {
 	Region       string `json:"region"`
 	Subscription string `json:"subscription,omitempty"`
 
-	// ClusterVersion says which features the cluster has. Releases up to 0.7.0 do not send it.
+	// ClusterVersion says which features the cluster has.
 	ClusterVersion uint32 `json:"clusterVersion,omitempty"`
 
 	RegionNodes []string `json:"regionNodes,omitempty"` // the advertised host:port of each node of the region
@@ -192,7 +192,7 @@ type AssignmentRequest struct {
 	Principal string `json:"principal"` // object id, client id or user name
 	Role      string `json:"role"`      // name or id
 	// Scope is a canonical id, and / is everything. The default is the request's subscription or resource group.
-	Scope string `json:"scope,omitempty" omitted:"for the whole subscription or resource group" sentEmpty:"0.6.0"`
+	Scope string `json:"scope,omitempty" omitted:"for the whole subscription or resource group"`
 }
 
 // FederatedCredential lets a service principal log in with a token of an external OIDC provider, such as a CI system.

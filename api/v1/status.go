@@ -70,7 +70,7 @@ type ImportStatus struct {
 
 // The steps of an ImportStatus. An import skips those that it does not need. More may be added.
 const (
-	ImportUnreported  = "no report yet" // no node has started it, or that node is unreachable or of an earlier release
+	ImportUnreported  = "no report yet" // no node has started it, or that node is unreachable
 	ImportQueued      = "waiting for a slot"
 	ImportOpening     = "opening the source"
 	ImportDownloading = "downloading"

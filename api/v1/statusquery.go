@@ -22,7 +22,7 @@ type StatusQuery struct {
 	Limit    int    // page size; 0: no limit
 	After    string // Status.Next of the previous page
 
-	// NoProblems omits Status.Problems, which take a scan of all definitions. Older servers ignore it.
+	// NoProblems omits Status.Problems, which take a scan of all definitions.
 	NoProblems bool
 }
 

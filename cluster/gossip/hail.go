@@ -8,7 +8,7 @@ import (
 )
 
 // hail is a packet that asks a node whether it runs, or answers that. Unlike memberlist's own probes, it tells the
-// caller the result within a round trip. Releases up to 0.9.0 ignore it.
+// caller the result within a round trip.
 type hail struct {
 	From  string `json:"from"`
 	To    string `json:"to"` // the address may have passed to another node

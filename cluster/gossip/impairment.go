@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Impairment says why a running node cannot do its share of the work. Releases up to 0.8.0 neither send nor read it.
+// Impairment says why a running node cannot do its share of the work.
 type Impairment struct {
 	NoLeader bool `json:"l,omitempty"` // it cannot commit results
 	NoStore  bool `json:"s,omitempty"` // it can use none of its region's stores
-	NoIndex  bool `json:"x,omitempty"` // its index cache is full or loading; releases up to 0.10.0 ignore this
+	NoIndex  bool `json:"x,omitempty"` // its index cache is full or loading
 }
 
 // Impairment returns what this node advertises.

@@ -150,7 +150,7 @@ func (r *round) contact(ctx context.Context, address string) {
 	})
 }
 
-// warnIfRejected reports a TLS alert from a member. Releases up to 0.8.0 give a removed node no other sign.
+// warnIfRejected reports a TLS alert from a member.
 func (d *Directory) warnIfRejected(address string, err error) {
 	if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" {
 		d.rejected.Do(func() {

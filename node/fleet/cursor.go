@@ -200,7 +200,7 @@ func (c *valueCache) revokedIn(v, own *state.View, host *gallery.Host, report *c
 func cursorOf(host *gallery.Host, seen []observation, revoked []v1.RevokedVersion, matches map[string][]string) string {
 	h := sha256.New()
 	fmt.Fprintln(h, revoked)
-	if len(matches) > 0 || host.Retry != 0 { // other hosts get the same cursor from nodes of release 0.4.0
+	if len(matches) > 0 || host.Retry != 0 { // nodes of release 0.11.0 must compute the same cursor
 		fmt.Fprintln(h, matches, host.Retry)
 	}
 	for _, address := range host.Addresses {

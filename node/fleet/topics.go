@@ -13,7 +13,7 @@ import (
 )
 
 // A group is woken one request per wakeInterval, or several if that would take longer than maxWakeTime. Each woken agent
-// starts a download, and one of release 0.4.0 also reconnects.
+// starts a download.
 const (
 	wakeInterval = 20 * time.Millisecond
 	maxWakeTime  = 7 * time.Second

@@ -7,7 +7,7 @@ import (
 	"loggia/gallery"
 )
 
-// The doctor also calls the functions in this file, because nodes of earlier releases do not.
+// The doctor also calls the functions in this file.
 
 // NodeProblem describes a member that is missing.
 func NodeProblem(m v1.Member) v1.Problem {

@@ -18,12 +18,3 @@ var (
 		Runbook:  "operations/recovery.md#two-clusters-are-running",
 	})
 )
-
-// StoreContested is raised only by nodes of release 0.10.0.
-var StoreContested = register(Kind{
-	Code:     "store-contested",
-	Check:    "history",
-	Severity: failed,
-	Meaning:  "A node of release 0.10.0 has taken a store back from a copy of the cluster",
-	Runbook:  "operations/stolen.md#the-thief-still-reaches-a-store",
-})

@@ -17,7 +17,7 @@ func StoreDetail(s v1.Store) string {
 	return detail
 }
 
-// StoreProblems judges a store by its status. The doctor also calls it, because nodes of earlier releases do not.
+// StoreProblems judges a store by its status. The doctor also calls it.
 func StoreProblems(s v1.StoreStatus) (out []v1.Problem) {
 	const spaceAdvice = "Add space or another store, or delete old versions."
 	// The state "full" covers every cause of refused writes.

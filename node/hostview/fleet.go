@@ -230,6 +230,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 	out.Duplicate = agent.Duplicate
 	out.Hostname = agent.Hostname
 	out.Agent = agent.Version
+	out.OldAgent = isOldAgent(agent.Version)
 	out.Platform = agent.Platform
 
 	for _, e := range s.images {

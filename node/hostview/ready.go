@@ -2,7 +2,6 @@ package hostview
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"loggia/api/v1"
@@ -74,7 +73,7 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 		e.state = v1.HostFailed
 	case e.signedSince(status.Contact):
 		e.state = v1.HostUpdating
-	case readable && r.Error != "" && (host.Retry != status.Agent.Retry && status.Agent.Learns || overloaded(r)):
+	case readable && r.Error != "" && host.Retry != status.Agent.Retry && status.Agent.Learns:
 		e.state = v1.HostUpdating // it is about to try again
 	case r.Error != "" && r.Target != "" && r.Target == e.version && e.isContent(r.TargetContent):
 		e.state = v1.HostFailed // even if it was current before that attempt
@@ -107,18 +106,9 @@ func (e evaluation) awaitedRollout() string {
 // deleted version with the same number. Agents up to 0.5.0 report no digest, which counts as a match.
 func (r release) isContent(reported string) bool { return reported == "" || reported == r.content }
 
-// overloaded reports whether an error is a node's request to come back later. Agents of 0.4.0 report that as their failure.
-func overloaded(r *gallery.HostImage) bool { return uncodedErrorHas(r, "the node has too many") }
-
-// uncodedErrorHas matches the text of an older agent's error, unless it has the output of a check.
-func uncodedErrorHas(r *gallery.HostImage, text string) bool {
-	return r.ErrorCode == "" && strings.Contains(r.Error, text) && !strings.Contains(r.Error, "check of version ")
-}
-
 // signedSince reports whether the host refused the release for want of a signature, and one was added after a time.
 func (e evaluation) signedSince(t time.Time) bool {
-	return e.signed.After(t) && e.report.Target == e.version &&
-		(e.report.ErrorCode == v1.ReportErrorSignature || uncodedErrorHas(e.report, "no trusted signature"))
+	return e.signed.After(t) && e.report.Target == e.version && e.report.ErrorCode == v1.ReportErrorSignature
 }
 
 // RefusalStands reports whether a host is counted as updating only because of a new signature, although it has repeated

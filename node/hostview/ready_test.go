@@ -195,7 +195,7 @@ func TestASignatureCuresARefusal(t *testing.T) {
 		s.publish(1)
 		s.move("stable", 1)
 		r := s.holding("stable")
-		r.Target, r.Error = "1.0.0", "g/i/1.0.0: no trusted signature: it is not signed"
+		r.Target, r.Error, r.ErrorCode = "1.0.0", "it is not signed", v1.ReportErrorSignature
 		host := s.report("h", "north", r)
 		s.expect("unsigned", host, v1.HostFailed, "")
 		<-time.After(time.Second)

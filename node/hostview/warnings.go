@@ -41,7 +41,7 @@ func (f *Fleet) PlanWarnings(r *gallery.Rollout) (warnings []string) {
 		reached += len(added)
 		if i == 0 && len(added) > 0 && !slices.ContainsFunc(added, func(h state.RolloutHost) bool { return hasCheck(h, r.String()) }) {
 			warn("no host of the first wave reports a check, so a version that does not boot would pass; " +
-				"add check: [loggia, boot-test] to their files, and upgrade agents up to 0.5.0")
+				"add check: [loggia, boot-test] to their files")
 		}
 
 		key, value, byLabel := wave.Label()

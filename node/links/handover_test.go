@@ -21,8 +21,6 @@ func TestHandover(t *testing.T) {
 		"a witness passes it on":            {"WAB", "", "WA"},
 		"only the witness reaches both":     {"ABW", "AB BA", "AW"},
 		"a witness is the last choice":      {"AWBx", "Ax", "AB"},
-		"an old non-voter is stranded":      {"ABCo", "Ao Bo", "AC"},
-		"nothing is known of an old voter":  {"AOC", "AC CA", "A"},
 		"the better voter cannot be called": {"ABCx", "AB Ax Cx CB", "A"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -47,8 +47,6 @@ func (t *Table) HeardBy(ctx context.Context, peers Peers, via gallery.NodeID, no
 	for _, id := range nodes {
 		if age, known := response.Heard[id]; known {
 			heard[id] = began.Add(-max(age, 0))
-		} else if response.Heard == nil && t.linkLocked(via, id).State == Up { // 0.9.0 shares only the links that it pings
-			heard[id] = began.Add(-pingInterval - minPingTimeout)
 		}
 	}
 	return heard

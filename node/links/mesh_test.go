@@ -14,8 +14,8 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// mesh runs the pings and the handover of several nodes in virtual time. A node is a letter: capitals are voters, W is
-// a witness, and O and o run an earlier release. The first one leads.
+// mesh runs the pings and the handover of several nodes in virtual time. A node is a letter: capitals are voters, and W is
+// a witness. The first one leads.
 type mesh struct {
 	t *testing.T
 
@@ -67,9 +67,6 @@ func (m *mesh) expectLeaders(want string) {
 }
 
 func (m *mesh) start(id gallery.NodeID) {
-	if id == "O" || id == "o" {
-		return
-	}
 	n := &meshNode{mesh: m, id: id}
 	table := New(id, n)
 	m.with(func() { m.tables[id] = table })

@@ -52,7 +52,7 @@ func (t *Table) betweenLocked(leader, node gallery.NodeID) pair {
 
 func (p pair) down() bool { return p.out.State == Down || p.in.State == Down }
 
-// up needs no report from the node, because earlier releases send none.
+// up needs no report from the node.
 func (p pair) up() bool { return p.out.State == Up && p.in.State != Down }
 
 func (p pair) outages() int { return max(p.out.outages(), p.in.outages()) }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"loggia/api/peer"
-	"loggia/gallery"
 	"loggia/testing/harness/bubble"
 )
 
@@ -119,17 +118,6 @@ func FuzzExchange(f *testing.F) {
 		table.Preferred([]Member{{ID: "A", Voter: true}, {ID: "B", Voter: true}})
 		if own := table.From("A"); len(own) > 0 {
 			t.Errorf("another node has set this node's links: %v", own)
-		}
-	})
-}
-
-// A node of 0.9.0 ignores the question, as a bare Table does.
-func TestEarlierReleaseVouchesByItsRow(t *testing.T) {
-	inMesh(t, "ABCx", func(m *mesh) {
-		m.silence("*C", 15*time.Second)
-		heard := m.tables["x"].HeardBy(m.t.Context(), &meshNode{mesh: m, id: "x"}, "A", []gallery.NodeID{"B", "C"})
-		if age := time.Since(heard["B"]); len(heard) != 1 || age < pingInterval+minPingTimeout || age > 3*pingInterval {
-			m.t.Errorf("got %v", heard)
 		}
 	})
 }

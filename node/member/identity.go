@@ -87,7 +87,7 @@ func (d Dir) saveJSON(name string, value any) error {
 }
 
 // SaveKeys stores the node's certificate, its key and the trusted CAs, all PEM. The key file also holds the
-// certificate, so that one rename replaces the pair. The certificate file is a copy for tools and older releases.
+// certificate, so that one rename replaces the pair. The certificate file is a copy for tools.
 func (d Dir) SaveKeys(cert, key, ca []byte) error {
 	if err := atomicfile.Write(d.path(caFile), ca, 0o600); err != nil {
 		return err

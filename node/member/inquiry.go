@@ -82,8 +82,7 @@ func (s signs) ranThrough(since time.Time) bool {
 	return ran >= linkDelay && s.quiet <= 1
 }
 
-// isSilent reports whether nobody has heard of a node whose links are down. A node of 0.9.0 or earlier answers no hails,
-// so its silence proves nothing.
+// isSilent reports whether nobody has heard of a node whose links are down.
 func (r Roster) isSilent(id gallery.NodeID) bool {
 	r.Inquiry.mu.Lock()
 	s := r.Inquiry.nodes[id]

@@ -47,7 +47,7 @@ type JoinResponse struct {
 	CA         string            `json:"ca"`   // PEM
 	Secret     []byte            `json:"secret"`
 	Gossip     []byte            `json:"gossip"`
-	Keyring    Keyring           `json:"keyring,omitzero"` // absent if the leader runs an older release
+	Keyring    Keyring           `json:"keyring,omitzero"`
 	Former     []string          `json:"former,omitempty"` // see Identity.Former
 	Visitor    *Visitor          `json:"visitor,omitempty"`
 }

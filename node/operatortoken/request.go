@@ -120,5 +120,5 @@ func attempt(ctx context.Context, conn net.Conn, node gallery.NodeID, t peer.Ope
 	defer cancel()
 	peers := peer.NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) { return conn, nil })
 	defer peers.Close()
-	return send(ctx, peers, node, t)
+	return peers.IssueOperatorToken(ctx, node, t)
 }

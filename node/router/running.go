@@ -75,8 +75,7 @@ func (rt *Router) getRequestState(w http.ResponseWriter, r *http.Request) {
 }
 
 // requestStateElsewhere queries all other live nodes concurrently for the request's state, and ignores those that it
-// cannot reach. It fails if no node is running the request and at least one sent an unusable response, as an older node
-// does during an upgrade.
+// cannot reach. It fails if no node is running the request and at least one sent an unusable response.
 func (rt *Router) requestStateElsewhere(r *http.Request) (found v1.RequestState, unsure error) {
 	ctx, cancel := context.WithTimeout(r.Context(), trackTimeout)
 	defer cancel()

@@ -188,7 +188,6 @@ func TestFailuresAccumulateAndHalt(t *testing.T) {
 	withWaveFleet(t, 4, func(t *testing.T, f *waveFleet) {
 		f.Must(f.start("canary=true,100%", v1.WaveRolloutRequest{MaxFailed: 1, Soak: "1m"}))
 		f.attempt(0, "check failed", "")
-		f.attempt(1, "read disk: the node has too many readers; retry in 2 seconds", "")
 		f.expect("running: running 2", 2)
 		f.install(0, 1)
 		elapse(time.Minute)

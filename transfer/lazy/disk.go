@@ -47,8 +47,7 @@ func (e extent) copyTo(p []byte, off int64, data []byte) {
 
 // Disk is a remote disk that is read through the cache. It is safe for concurrent use, except for Close.
 type Disk struct {
-	source  pull.Source
-	parts   PartSource
+	source  Source
 	outline outline
 	leaves  *leafStore
 	cache   *chunkcache.Cache
@@ -70,7 +69,7 @@ type Disk struct {
 	fetches sync.WaitGroup
 
 	demandSlots, backgroundSlots chan struct{} // semaphores
-	leafSlots, wholeTree         chan struct{} // semaphores
+	leafSlots                    chan struct{} // semaphores
 	fetched                      atomic.Int64
 	lastMiss                     atomic.Pointer[time.Time]
 	readWarning, writeWarning    rate.Sometimes
@@ -81,9 +80,8 @@ type Disk struct {
 	leafRequests map[int64]*leafRequest // by span
 }
 
-// Open downloads and verifies the manifest. If the source is a PartSource and the disk is large, the leaves are left until
-// they are needed.
-func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
+// Open downloads and verifies the manifest. If the disk is large, the leaves are left until they are needed.
+func Open(ctx context.Context, source Source, o Options) (*Disk, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -98,7 +96,6 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 
 	d := &Disk{
 		source:          source,
-		parts:           wholeTrees{source},
 		leaves:          newLeafStore(o.CacheDir),
 		log:             o.Log,
 		cacheSize:       o.CacheSize,
@@ -107,10 +104,6 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 		backgroundSlots: make(chan struct{}, backgroundRequests),
 		leafRequests:    map[int64]*leafRequest{},
 		leafSlots:       make(chan struct{}, demandRequests),
-		wholeTree:       make(chan struct{}, 1),
-	}
-	if parts, ok := source.(PartSource); ok {
-		d.parts = parts
 	}
 	d.readWarning.Interval, d.writeWarning.Interval = time.Minute, time.Minute
 	d.lastMiss.Store(&time.Time{})
@@ -118,7 +111,7 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 	if d.cache, err = chunkcache.Open(ctx, o.CacheDir, o.CacheSize); err != nil {
 		return nil, fmt.Errorf("open the cache: %w", err)
 	}
-	err = d.parts.Outline(ctx, smallDiskChunks, func(in pull.NodeReader) (err error) {
+	err = d.source.Outline(ctx, smallDiskChunks, func(in pull.NodeReader) (err error) {
 		d.outline, err = readOutline(ctx, &nodeStream{in: in}, o.Root, d.leaves.put)
 		return err
 	})

@@ -46,13 +46,27 @@ func (l *nodeList) Next() (node []byte, err error) {
 	return node, nil
 }
 
-func (s *testSource) Tree(ctx context.Context) (pull.NodeReader, error) {
+func (s *testSource) Tree(context.Context) (pull.NodeReader, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (s *testSource) Outline(ctx context.Context, maxChunks int64, read func(pull.NodeReader) error) error {
 	var nodes nodeList
-	err := serve.Tree(ctx, s.View, s.root, &nodes)
+	if err := serve.Outline(ctx, s.View, s.root, maxChunks, &nodes); err != nil {
+		return err
+	}
 	if s.truncated {
 		nodes = nodes[:len(nodes)-1]
 	}
-	return &nodes, err
+	return read(&nodes)
+}
+
+func (s *testSource) Leaves(ctx context.Context, spans []int64, read func(pull.NodeReader) error) error {
+	var nodes nodeList
+	if err := serve.Leaves(ctx, s.View, s.root, spans, &nodes); err != nil {
+		return err
+	}
+	return read(&nodes)
 }
 
 func (s *testSource) Fetch(ctx context.Context, wants []pull.Want, _ bool, fn func([]byte, []chunk.Ref) error) error {

@@ -105,7 +105,7 @@ func TestPrefetchRespectsTheCache(t *testing.T) {
 
 // gatedSource holds each request until it gets a result for it. A nil result lets the request through.
 type gatedSource struct {
-	pull.Source
+	Source
 	prefetches, reads chan error
 	waiting           atomic.Int64 // requests of Prefetch
 }

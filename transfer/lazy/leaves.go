@@ -127,18 +127,15 @@ func (d *Disk) fetchLeaves(wanted []span) error {
 	d.leafSlots <- struct{}{}
 	defer func() { <-d.leafSlots }()
 	wanted = slices.DeleteFunc(slices.Clone(wanted), d.loadLeaf)
-	if len(wanted) == 0 { // they were cached, or a whole manifest has arrived meanwhile
+	if len(wanted) == 0 { // they were cached
 		return nil
 	}
 	numbers := make([]int64, len(wanted))
 	for i, s := range wanted {
 		numbers[i] = s.Span
 	}
-	return d.parts.Leaves(d.ctx, numbers, func(in pull.NodeReader) error {
+	return d.source.Leaves(d.ctx, numbers, func(in pull.NodeReader) error {
 		nodes := &nodeStream{in: in}
-		if nodes.continuesWith(d.outline.root.ID()) {
-			return d.receiveWholeTree(nodes, wanted)
-		}
 		for _, s := range wanted {
 			if err := nodes.takeLeaf(d.ctx, s.ID, d.leaves.put); err != nil {
 				return err
@@ -146,17 +143,6 @@ func (d *Disk) fetchLeaves(wanted []span) error {
 		}
 		return nodes.end()
 	})
-}
-
-// receiveWholeTree keeps all leaves of a response from a node of an earlier release. Only one such response is read.
-func (d *Disk) receiveWholeTree(nodes *nodeStream, wanted []span) error {
-	d.wholeTree <- struct{}{}
-	defer func() { <-d.wholeTree }()
-	if d.hasLeaves(wanted) {
-		return nil
-	}
-	_, err := readOutline(d.ctx, nodes, d.outline.root.ID(), d.leaves.put)
-	return err
 }
 
 func (d *Disk) hasLeaves(spans []span) bool {

@@ -24,7 +24,7 @@ import (
 
 const block = 64 << 10
 
-// model is a PartSource with spans of 1 MiB. Each block with data is one chunk.
+// model is a Source with spans of 1 MiB. Each block with data is one chunk.
 type model struct {
 	root   manifest.Root
 	blocks map[int64]chunk.ID // those with data, by number
@@ -34,7 +34,7 @@ type model struct {
 	small bool          // has no more chunks than Open asks for
 	gate  chan struct{} // if set, requests for leaves wait until it is closed
 
-	old, offline, corrupt  atomic.Bool
+	offline, corrupt       atomic.Bool
 	requests, sent, leaves atomic.Int64 // for the manifest, its bytes, and the leaves among them
 }
 
@@ -99,9 +99,6 @@ func (m *model) respond(ctx context.Context, read func(pull.NodeReader) error, s
 	m.requests.Add(1)
 	if m.offline.Load() {
 		return errOffline
-	}
-	if m.old.Load() {
-		send = func(w serve.NodeWriter) error { return serve.Tree(ctx, m, m.root.ID(), w) }
 	}
 	var nodes nodeList
 	if err := send(&nodes); err != nil {
@@ -187,42 +184,32 @@ func TestFirstReadNeedsOneLeaf(t *testing.T) {
 	}
 }
 
-func TestSmallDiskAndOldNodeNeedOneRequest(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		m := newModel(t, 300, solid)
-		m.small = !old
-		m.old.Store(old)
-		d := m.open(t)
-		for span := int64(0); span < 300; span += 7 {
-			m.check(t, d, span*mib, 512)
-		}
-		m.wantCounts(t, 1, 300)
+func TestSmallDiskNeedsOneRequest(t *testing.T) {
+	m := newModel(t, 300, solid)
+	m.small = true
+	d := m.open(t)
+	for span := int64(0); span < 300; span += 7 {
+		m.check(t, d, span*mib, 512)
 	}
+	m.wantCounts(t, 1, 300)
 }
 
 func TestConcurrentReadsShareRequestsForLeaves(t *testing.T) {
-	for _, old := range []bool{false, true} { // the cluster is half upgraded
-		bubble.Test(t, func(t *testing.T) {
-			m := newModel(t, 300, solid)
-			d := m.open(t)
-			m.check(t, d, 0, 512)
-			m.gate = make(chan struct{})
-			m.old.Store(old)
-			var readers sync.WaitGroup
-			for i := range int64(12) {
-				readers.Go(func() { m.check(t, d, (1+i%3)*mib+i*block, 512) })
-			}
-			synctest.Wait()
-			m.check(t, d, 0, 512) // waits for none of them
-			close(m.gate)
-			readers.Wait()
-			if !old {
-				m.wantCounts(t, 5, 4)
-			} else if m.requests.Load() > 5 || m.leaves.Load() != 301 {
-				t.Errorf("%d requests brought %d leaves, want the whole manifest once", m.requests.Load(), m.leaves.Load())
-			}
-		})
-	}
+	bubble.Test(t, func(t *testing.T) {
+		m := newModel(t, 300, solid)
+		d := m.open(t)
+		m.check(t, d, 0, 512)
+		m.gate = make(chan struct{})
+		var readers sync.WaitGroup
+		for i := range int64(12) {
+			readers.Go(func() { m.check(t, d, (1+i%3)*mib+i*block, 512) })
+		}
+		synctest.Wait()
+		m.check(t, d, 0, 512) // waits for none of them
+		close(m.gate)
+		readers.Wait()
+		m.wantCounts(t, 5, 4)
+	})
 }
 
 func TestReadsAndBlockStatusMatchTheModel(t *testing.T) {

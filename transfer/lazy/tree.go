@@ -13,9 +13,9 @@ import (
 	"loggia/transfer/pull"
 )
 
-// PartSource is implemented by a pull.Source that can send parts of a manifest. Instead of a part, it may always send the
-// whole manifest, as nodes of earlier releases do. After a failure it may call read again, with a new stream.
-type PartSource interface {
+// Source is a pull.Source that can send parts of a manifest. After a failure it may call read again, with a new stream.
+type Source interface {
+	pull.Source
 	// Outline sends the nodes of manifest.Outline, or the whole manifest if that has at most maxChunks chunks.
 	Outline(ctx context.Context, maxChunks int64, read func(pull.NodeReader) error) error
 	// Leaves sends the leaves of the spans, in that order.
@@ -25,22 +25,6 @@ type PartSource interface {
 // smallDiskChunks is the size of the largest manifest that Open reads in full: 4.2 MB, for about 3 GB of data. Reads of
 // such a disk never wait a round trip for a leaf.
 const smallDiskChunks = 120_000
-
-// wholeTrees is the PartSource of a source that has only whole manifests.
-type wholeTrees struct{ source pull.Source }
-
-func (w wholeTrees) Outline(ctx context.Context, _ int64, read func(pull.NodeReader) error) error {
-	return w.Leaves(ctx, nil, read)
-}
-
-func (w wholeTrees) Leaves(ctx context.Context, _ []int64, read func(pull.NodeReader) error) error {
-	nodes, err := w.source.Tree(ctx)
-	if err != nil {
-		return err
-	}
-	defer nodes.Close()
-	return read(nodes)
-}
 
 // span is a span with data, as the outline describes it.
 type span struct {

@@ -55,7 +55,7 @@ story(`${COUNT} regions`, () => cluster.start(), () => {
     await page.getByLabel('Search nodes').fill('site13');
     await gone(row('west', table('Nodes')));
     await see('site13', table('Nodes'));
-    await open('/?nodes=site12', 'west'); // a link from before the Cluster page
+    await open('/cluster?nodes=site12', 'west');
     await see('site12', table('Nodes'));
     await follow('Usage');
     await table('Quotas').waitFor();

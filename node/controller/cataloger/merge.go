@@ -169,7 +169,7 @@ func agreesLater(differing []witness, reports []storeReport) *gallery.Store {
 		return nil
 	}
 	for _, r := range silentAndNewer(differing, reports) {
-		if r.Settings && !r.dropped[nameOf(resourceOf(newest.LaterChange), "")] {
+		if !r.dropped[nameOf(resourceOf(newest.LaterChange), "")] {
 			return r.store
 		}
 	}

@@ -73,9 +73,6 @@ func (s *Limiter) loans(k pace.Key, now time.Time) map[*neighbor]int {
 		if now.Sub(n.at) >= lenderTTL {
 			continue
 		}
-		if n.wants == nil { // an older release, which takes unused bandwidth without borrowing it
-			return nil
-		}
 		if need := min(n.wants[string(k)], peer.Millionths) - evenShare; need > 0 {
 			needs[n] = need
 		}
@@ -184,9 +181,6 @@ func (s *Limiter) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 		return
 	}
 	n.wants = said.Parts.Wants
-	if n.wants == nil {
-		n.wants = map[string]int{}
-	}
 	if said.Parts.Seen <= s.serialBase() || said.Parts.Seen > n.serial {
 		return // it acknowledges no message from this process
 	}

@@ -12,7 +12,7 @@ import (
 // neighbor is the known state of another node in the region.
 type neighbor struct {
 	at    time.Time      // time of its last message
-	wants map[string]int // its demand per limit, in millionths; nil for an older release, which disables lending
+	wants map[string]int // its demand per limit, in millionths
 
 	// Loans from this node to the neighbor.
 	lent              map[pace.Key]lent

@@ -25,8 +25,6 @@ type onNewerSegment func(error)
 
 func (onNewerSegment) AdmitStore(context.Context, string, blobstore.Store) error { return nil }
 
-func (onNewerSegment) ProveGeneration(*gallery.Cluster) []byte { return nil }
-
 func (f onNewerSegment) NewerSegment(_ string, finding error) error {
 	f(finding)
 	return finding

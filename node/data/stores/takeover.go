@@ -40,17 +40,7 @@ func (m *Manager) takeOver(ctx context.Context, name string, s blobstore.Store, 
 	if err != nil && !errors.Is(err, repository.ErrNoIdentity) {
 		return err
 	}
-	if err := m.proveGeneration(ctx, s, m.o.State.View().Cluster()); err != nil {
-		return err
-	}
 	return repository.WriteIdentity(ctx, s, want)
-}
-
-func (m *Manager) proveGeneration(ctx context.Context, s blobstore.Store, cluster *gallery.Cluster) error {
-	if !cluster.SecretsReplaced() || m.o.History == nil {
-		return nil
-	}
-	return s.Put(ctx, repository.ProofKey, m.o.History.ProveGeneration(cluster))
 }
 
 // checkUnused returns errInUse if the original cluster still uses the store. It writes a probe object, and asks the

@@ -73,7 +73,7 @@ func (r Reporter) storedBytes(ctx context.Context, row *gallery.Store, index uin
 		if err == nil {
 			return stored
 		}
-		note = "the store's nodes did not respond in time, or run release 0.9.0 or earlier"
+		note = "the store's nodes did not respond in time"
 	}
 	return peer.StoredBytes{Note: note}
 }

@@ -136,10 +136,7 @@ const LINK_TONES = { up: 'ok', degraded: 'warn', down: 'bad' };
 /** The server puts failed links first, then those with a backlog. */
 async function links() {
   /** @type {List<RegionLink>} */
-  const { value } = await v1('/region-links').catch((error) => {
-    if (error instanceof ApiError && error.status === 404) return { value: [] }; // an older node behind the load balancer
-    throw error;
-  });
+  const { value } = await v1('/region-links');
   return value.length > 0 && listCard({
     title: 'Links',
     columns: ['Region', 'Connects to', 'State', 'Round trip', 'Backlog to fetch'],

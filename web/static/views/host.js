@@ -41,7 +41,7 @@ export default async function hostView(name) {
         'Region': host.region,
         'Host name': host.hostname,
         'Platform': host.platform,
-        'Agent': host.agent,
+        'Agent': host.oldAgent ? `${host.agent} (old; upgrade it)` : host.agent,
         'May read': host.scope.map(scopeName).join(', '),
         'Added': host.created && time(host.created),
       }),

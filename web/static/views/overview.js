@@ -5,20 +5,13 @@ import { progressView, refreshSecondsFor, replicationSummary } from '../lib/prog
 import { href, param, resourcePath, rolloutPath, versionPath } from '../lib/route.js';
 import { session } from '../lib/session.js';
 import { card, detail, heading, link, notice, pager, problemList, table, tiles } from '../lib/widgets.js';
-import clusterView, { clusterProblems, loadCluster } from './cluster.js';
+import { clusterProblems, loadCluster } from './cluster.js';
 import { knowsSubscription, problemNotices } from './problems.js';
 import { releasesCard } from './releases.js';
 import { hostsAddress, toneOf } from './host-progress.js';
 
-/** Links from earlier releases search and page the stores and nodes on the overview. */
-const CLUSTER_PARAMS = ['stores', 'storesPage', 'nodes', 'nodesPage'];
-
 /** @returns {Promise<View>} */
 export default async function overview() {
-  if (CLUSTER_PARAMS.some(param)) {
-    history.replaceState(null, '', `/ui/cluster${location.search}`);
-    return clusterView();
-  }
   /** @type {[Attention, Page<ReleasedImage>, import('./cluster.js').Cluster | undefined]} */
   const [attention, releases, cluster] = await Promise.all([list('attention'), list('releases', { page: param('qPage') }), loadCluster()]);
   return {

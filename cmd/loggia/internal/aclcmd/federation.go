@@ -140,7 +140,7 @@ func completeFederation(conn *connection.Settings) cobra.CompletionFunc {
 // addFederationRows appends a service principal's federated credentials to the table of "principal show".
 func addFederationRows(ctx context.Context, cl *client.Client, p v1.Principal, t *output.Table) error {
 	l, err := cl.FederatedCredentials(ctx, p.ID)
-	if err != nil && !errors.Is(err, gallery.ErrNotFound) { // an earlier release has no such route
+	if err != nil {
 		return err
 	}
 	for _, f := range l.Value {

@@ -116,7 +116,7 @@ func warnOfDependents(ctx context.Context, ui *output.Printer, cl *client.Client
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()
 	found, err := cl.TokenDependents(ctx, id)
-	if err != nil && !errors.Is(err, gallery.ErrNotFound) { // an unknown token, or an older node
+	if err != nil && !errors.Is(err, gallery.ErrNotFound) { // the deletion reports an unknown token
 		ui.Warnf("cannot tell which mirrors stop with this token: %v", err)
 	}
 	for _, m := range found.Mirrors {

@@ -280,7 +280,7 @@ func fillManifest(ctx context.Context, disk *lazy.Disk, log *slog.Logger) {
 
 var errNoData = errors.New("no data from the cluster")
 
-// retryingSource is a pull.Source and a lazy.PartSource that retries fetches during an outage, or until an expired token
+// retryingSource is a lazy.Source that retries fetches during an outage, or until an expired token
 // is replaced. A guest recovers from a stall, but rarely from an I/O error.
 type retryingSource struct {
 	*client.Disk
@@ -292,7 +292,7 @@ type retryingSource struct {
 	warning rate.Sometimes
 }
 
-func newRetryingSource(cl *client.Client, v v1.Version, d v1.Disk, timeout time.Duration, log *slog.Logger) pull.Source {
+func newRetryingSource(cl *client.Client, v v1.Version, d v1.Disk, timeout time.Duration, log *slog.Logger) lazy.Source {
 	return &retryingSource{
 		Disk:    cl.Disk(v.Gallery, v.Image, v.Name, d.LUN),
 		client:  cl,
@@ -309,9 +309,7 @@ func (s *retryingSource) Fetch(ctx context.Context, want []pull.Want, checked bo
 	return s.retry(ctx, func(ctx context.Context) error { return s.Disk.Fetch(ctx, want, checked, fn) })
 }
 
-var _ lazy.PartSource = (*retryingSource)(nil)
-
-// Leaves implements lazy.PartSource.
+// Leaves implements lazy.Source.
 func (s *retryingSource) Leaves(ctx context.Context, spans []int64, read func(pull.NodeReader) error) error {
 	return s.retry(ctx, func(ctx context.Context) error { return s.Disk.Leaves(ctx, spans, read) })
 }

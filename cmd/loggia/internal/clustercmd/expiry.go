@@ -28,14 +28,8 @@ this machine's. If cluster time was ahead, the deadlines of URLs, tokens and lea
 	dryRun := cmd.Flags().Bool("dry-run", false, "only list what would be deleted")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		const tooOld = `a node's release cannot list what is due; "loggia retention show" previews one policy`
 		due, err := cl.DueExpiry(cmd.Context())
-		unsupported := errors.Is(err, gallery.ErrNotFound)
 		switch {
-		case unsupported && *dryRun:
-			return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: tooOld}
-		case unsupported:
-			env.UI.Warn(tooOld)
 		case errors.Is(err, gallery.ErrForbidden) && !*dryRun: // the right to resume does not include the right to read
 			env.UI.Warnf("cannot list what is due: %v", err)
 		case err != nil:

@@ -55,11 +55,6 @@ Run the same command again to continue after an interruption.`,
 			for _, a := range r.Resources {
 				t.Add(a.Name, a.State, a.Kind, a.ID)
 			}
-			if len(r.Resources) == 0 { // from an older node
-				for _, v := range r.NoSource {
-					t.Add(v, "NoSource")
-				}
-			}
 			return env.UI.Print(r, t)
 		}),
 	}
@@ -103,12 +98,10 @@ func awaitReadBack(ctx context.Context, ui *output.Printer, cl *client.Client, r
 	defer countdown.Close()
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		left, err := cl.ReadBackRegion(ctx, region)
-		if errors.Is(err, gallery.ErrNotFound) { // the cluster is too old, or the region does not exist
-			if _, err = cl.Region(ctx, region); err == nil {
-				ui.Warnf("this cluster does not read the remaining replicas back; check them with loggia verify " +
-					"before you delete the region's stores")
+		if errors.Is(err, gallery.ErrNotFound) {
+			if _, missing := cl.Region(ctx, region); errors.Is(missing, gallery.ErrNotFound) {
+				return nil // an earlier run has removed it
 			}
-			return nil
 		}
 		if err != nil || left.Waiting == 0 {
 			return err

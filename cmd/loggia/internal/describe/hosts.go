@@ -59,7 +59,5 @@ func WarnOfFailingHosts(ctx context.Context, ui *output.Printer, cl *client.Clie
 func warnOfHolders(ui *output.Printer, holders v1.Holders, image, version string) {
 	if holders.Warning != "" {
 		ui.Warn(holders.Warning)
-	} else if holders.Failed > 0 { // nodes up to 0.5.0 only count
-		ui.Warnf("%s/%s fails on %d of its hosts; see loggia host list %[1]s --state failed", image, version, holders.Failed)
 	}
 }

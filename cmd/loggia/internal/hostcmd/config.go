@@ -53,7 +53,7 @@ func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func
 	}
 
 	host, err := write(p)
-	// The cluster may refuse to store the addresses because of its older release, a lock or a limit. The host must
+	// The cluster may refuse to store the addresses because of a lock or a limit. The host must
 	// still get its credential, so write is repeated without them.
 	if refusal := err; p.own != nil &&
 		slices.Contains([]gallery.Kind{gallery.ErrInvalid, gallery.ErrNotAllowed, gallery.ErrLocked}, gallery.KindOf(err)) {

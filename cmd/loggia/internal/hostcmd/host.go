@@ -52,10 +52,8 @@ pass the file to loggia agent. The credential is shown once; it reads the scope 
 		}
 
 		return printConfig(cmd, env, cl, func(p placement) (v1.Host, error) {
-			host, err := create(p, func(region string) (v1.Host, error) {
-				return cl.AddHost(cmd.Context(),
-					v1.HostRequest{Name: args[0], Scope: *scope, Labels: labels, Addresses: p.own, Region: region})
-			})
+			host, err := cl.AddHost(cmd.Context(),
+				v1.HostRequest{Name: args[0], Scope: *scope, Labels: labels, Addresses: p.own, Region: p.hostRegion()})
 			if errors.Is(err, gallery.ErrConflict) {
 				if _, missing := cl.Host(cmd.Context(), args[0]); missing == nil {
 					err = fmt.Errorf("%w; for a new configuration, run loggia host rotate %s", err, args[0])

@@ -57,11 +57,8 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 			}
 		}
 
-		created, err := create(p, func(region string) (v1.HostJoinToken, error) {
-			r.Addresses = p.own
-			r.Region = region
-			return cl.CreateHostJoinToken(cmd.Context(), r)
-		})
+		r.Addresses, r.Region = p.own, p.hostRegion()
+		created, err := cl.CreateHostJoinToken(cmd.Context(), r)
 		if err != nil {
 			return err
 		}

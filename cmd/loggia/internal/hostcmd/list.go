@@ -38,7 +38,8 @@ func list(env *cli.Env) *cobra.Command {
 A host is new until its agent makes contact, and then ready, updating, failed or offline. An offline host is shown
 with its last report. A ready host has the version that is released to it, which is the old one until a rollout
 reaches it. --state revoked selects the hosts that have not yet withdrawn a revoked version, and --state away those
-that have used the nodes of another region for 10 minutes.`,
+that have used the nodes of another region for 10 minutes. A note marks an agent that is older than the release
+before the node's.`,
 		Example: "  loggia host list golden/debian/stable --label site=berlin\n  loggia host list --state failed",
 	}
 	cmd.Flags().StringSlice("label", nil, "only hosts with this KEY=VALUE")
@@ -146,6 +147,9 @@ func note(h v1.Host, i v1.HostImage) string {
 	if i.Halted {
 		notes = append(notes, "the rollout of "+i.Current+" is halted")
 	}
+	if h.OldAgent {
+		notes = append(notes, "old agent "+printable.Line(h.Agent))
+	}
 	return strings.Join(notes, "; ")
 }
 
@@ -196,6 +200,9 @@ func details(h v1.Host) (t output.Table) {
 
 	t.Detail("Machine", h.Hostname)
 	t.Detail("Agent", strings.TrimSpace(h.Agent+" "+h.Platform))
+	if h.OldAgent {
+		t.Detail("Warning", "its agent is old; upgrade it. It still gets releases and revocations, but may lack newer features")
+	}
 	t.Detail("Addresses", strings.Join(h.Addresses, ", "))
 	t.Detail("Trusted CAs", strings.Join(h.TrustedCAs, ", "))
 	t.Detail("Also trusts", otherCAsText[h.OtherCAs])
@@ -236,5 +243,5 @@ func details(h v1.Host) (t output.Table) {
 var otherCAsText = map[string]string{
 	v1.OtherCAsSystem:  "the system's CAs, except this cluster's retired ones",
 	v1.OtherCAsMore:    "further CAs of its file",
-	v1.OtherCAsUnknown: "the CAs of its file, perhaps a retired one; upgrade the agent and all nodes to list them",
+	v1.OtherCAsUnknown: "the CAs of its file, perhaps a retired one; upgrade the agent to list them",
 }

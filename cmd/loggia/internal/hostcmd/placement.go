@@ -1,7 +1,7 @@
 package hostcmd
 
 import (
-	"errors"
+	"cmp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -10,7 +10,6 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/workflow/connection"
-	"loggia/gallery"
 )
 
 func addPlacementFlags(cmd *cobra.Command) {
@@ -49,17 +48,8 @@ func newPlacement(cmd *cobra.Command, env *cli.Env, cl *client.Client) (p placem
 	return p, err
 }
 
-// create calls write with the region to record for a host: that of --region, or by default that of the node at the
-// first address. If the cluster is too old to store a region, create calls write again without the default region. A
-// region from --region is never dropped, so the command then fails.
-func create[T any](p placement, write func(region string) (T, error)) (T, error) {
-	if p.region == "" && p.firstRegion != "" {
-		if out, err := write(p.firstRegion); !errors.Is(err, client.ErrOldNode) && !errors.Is(err, gallery.ErrNotAllowed) {
-			return out, err
-		}
-	}
-	return write(p.region)
-}
+// hostRegion returns the region to record for a host: that of --region, or else that of the node at the first address.
+func (p placement) hostRegion() string { return cmp.Or(p.region, p.firstRegion) }
 
 // addresses returns the addresses for the configuration file of a host in a region. Those from --agent-address are used
 // as they are. Otherwise, if the first known address is a node of another region, the nodes of the host's region are

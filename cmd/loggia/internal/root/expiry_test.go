@@ -19,7 +19,6 @@ func TestExpiryResumeSaysWhatItDeletes(t *testing.T) {
 		body, want string
 	}{
 		{http.StatusOK, `{"held": true, "versions": [{"name": "g/i/1.0.0", "action": "delete"}]}`, "g/i/1.0.0"},
-		{http.StatusNotFound, `{"error": {"code": "NotFound", "message": "no such route"}}`, "cannot list"},
 		{http.StatusForbidden, `{"error": {"code": "Forbidden", "message": "no permission"}}`, "cannot list"},
 	} {
 		var resumed atomic.Bool

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"loggia/api/respond"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/exit"
 	"loggia/gallery"
 )
@@ -83,7 +84,8 @@ func TestOlderNodesNeedAnUpgrade(t *testing.T) {
 			respond.Error(nil, w, r, respond.Decode(w, r, &struct{}{}))
 		},
 		func(w http.ResponseWriter, r *http.Request) {
-			respond.Error(nil, w, r, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "no such route"})
+			w.Header().Set(v1.UnsupportedHeader, v1.UnsupportedRoute)
+			respond.Error(nil, w, r, gallery.ErrNotFound)
 		},
 	} {
 		update(node, exit.Conflict, "upgrade all nodes")

@@ -161,7 +161,7 @@ func countReplicas(r v1.RegionStatus) (c replicaCensus) {
 		copies[p.Slot] = true
 		d := cmp.Or(disks[p.Disk], &diskCount{stores: map[string]bool{}, addsStore: map[int]bool{}})
 		disks[p.Disk] = d
-		d.bytes = max(d.bytes, cmp.Or(p.Compressed, p.Total)) // an older node reports only the total
+		d.bytes = max(d.bytes, cmp.Or(p.Compressed, p.Total))
 		if p.State != string(gallery.ReplicaCompleted) {
 			incomplete[slot] = true
 		} else if !d.stores[p.Store] {
@@ -190,7 +190,7 @@ func advise(r v1.RegionStatus, d deployment) regionAdvice {
 	needed := (d.vms+vmsPerReplica-1)/vmsPerReplica + d.scaleSets
 	a := regionAdvice{Region: r.Region, Replicas: c.requested - c.incomplete, Stores: c.stores, ZoneRedundant: c.zonal, Advice: []string{}}
 	a.AzureReplicas = min(max(needed, productionReplicas), gallery.MaxReplicas)
-	serving := *cmp.Or(r.Serving, &v1.Serving{Stores: max(c.stores, r.Zones)}) // an older node does not say
+	serving := *cmp.Or(r.Serving, &v1.Serving{Stores: max(c.stores, r.Zones)})
 	useful := serving.Stores
 	if c.zonal {
 		useful /= gallery.ZonesPerReplica

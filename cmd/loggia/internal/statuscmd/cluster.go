@@ -57,9 +57,6 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 	if err != nil {
 		return err
 	}
-	if s.Summary == nil && q.After == "" && len(s.Versions) > 0 && flags != (v1.StatusQuery{}) {
-		return fmt.Errorf("node %s runs a release without status filters; upgrade it or omit the flags", s.Node)
-	}
 
 	warnIfStale(ui, s.StateAge)
 	if ui.PrintsTables() {

@@ -274,8 +274,6 @@ func nodeName(members []v1.Member, id string) string {
 // clusterVersionText shows the cluster version and why it is not higher.
 func clusterVersionText(s v1.Status) string {
 	switch {
-	case s.ClusterVersion == 0: // an older server
-		return "-"
 	case len(s.VersionHeldBy) > 0:
 		var names []string
 		for _, id := range s.VersionHeldBy {

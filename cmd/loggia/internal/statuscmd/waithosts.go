@@ -113,13 +113,6 @@ func (t *hostTally) leftVersion(r v1.Rollout) string {
 			return was
 		}
 	}
-	// Nodes of release 0.4.0 do not name the regions. A move then shows as hosts that have gone over to another version.
-	gained := slices.ContainsFunc(r.Wanted, func(v string) bool { return r.ByWanted[v].Total > t.previous.ByWanted[v].Total })
-	for _, version := range t.previous.Wanted {
-		if r.Regions == nil && gained && r.ByWanted[version].Total < t.previous.ByWanted[version].Total {
-			return version
-		}
-	}
 	return ""
 }
 

@@ -88,7 +88,7 @@ func checkNotAborted(ctx context.Context, cl *client.Client, channel, version st
 	defer cancel()
 	r, err := cl.WaveRollout(ctx, galleryName, string(image), name)
 	switch {
-	case errors.Is(err, gallery.ErrNotFound), errors.Is(err, gallery.ErrForbidden), errors.Is(err, client.ErrOldNode):
+	case errors.Is(err, gallery.ErrNotFound), errors.Is(err, gallery.ErrForbidden):
 		return nil
 	case err != nil || !slices.Contains(r.Aborted, version):
 		return err

@@ -362,7 +362,7 @@ func rollbackWarnings(before, after v1.Channel) (warnings []string) {
 	type outcome struct{ version, why string }
 	var outcomes []outcome
 	regions := map[outcome][]string{}
-	unchanged := slices.Equal(before.Regions, after.Regions) // older servers do not report a revoked entry
+	unchanged := slices.Equal(before.Regions, after.Regions)
 	for _, was := range before.Regions {
 		i := slices.IndexFunc(after.Regions, func(r v1.ChannelRegion) bool { return r.Name == was.Name })
 		if i < 0 || was.Version == "" || after.Regions[i].Version != was.Version {

@@ -15,7 +15,7 @@ func TestRollbackWarnings(t *testing.T) {
 	}{
 		{v1.ChannelRegion{Version: "2", Previous: "1"}, v1.ChannelRegion{Version: "1"}, ""},
 		{v1.ChannelRegion{Version: "1", Pending: "2"}, v1.ChannelRegion{Version: "1"}, "canceled the move to 2"},
-		{v1.ChannelRegion{Version: "1"}, v1.ChannelRegion{Version: "1"}, "not being served"}, // an older server
+		{v1.ChannelRegion{Version: "1"}, v1.ChannelRegion{Version: "1"}, "not being served"},
 	} {
 		got := rollbackWarnings(v1.Channel{Regions: []v1.ChannelRegion{test.before}}, v1.Channel{Regions: []v1.ChannelRegion{test.after}})
 		if (len(got) == 0) != (test.want == "") || !strings.Contains(fmt.Sprint(got), test.want) {

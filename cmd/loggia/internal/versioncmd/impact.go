@@ -43,7 +43,7 @@ func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, na
 			}
 		}
 
-		if holders, _ := cl.VersionHolders(cmd.Context(), n[0], n[1], n[2]); holders.Pinned > 0 { // older nodes have no pins
+		if holders, _ := cl.VersionHolders(cmd.Context(), n[0], n[1], n[2]); holders.Pinned > 0 {
 			return &gallery.Error{
 				Kind:     gallery.ErrInUse,
 				Resource: strings.Join(n, "/"),
@@ -73,7 +73,7 @@ func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Clien
 	}
 	fmt.Fprintln(ui.Err, output.DryRunNotice)
 	if n := names[0]; len(names) == 1 { // otherwise a fallback may be removed too
-		fallbacks, _ := cl.Fallbacks(cmd.Context(), n[0], n[1], n[2]) // older nodes lack the route
+		fallbacks, _ := cl.Fallbacks(cmd.Context(), n[0], n[1], n[2])
 		for _, f := range fallbacks.Value {
 			ui.Notef("%s would fall back to %s in %s", f.Alias, f.Version, strings.Join(f.Regions, ", "))
 			if f.Warning != "" {
@@ -91,7 +91,7 @@ func deletionWarnings(ctx context.Context, cl *client.Client, names [][]string) 
 	return slices.Concat(impact, removal.UnknownImpact("what happens to latest", err), holderWarnings(ctx, cl, names))
 }
 
-// holderWarnings says how many hosts hold each version. Older nodes cannot tell.
+// holderWarnings says how many hosts hold each version.
 func holderWarnings(ctx context.Context, cl *client.Client, names [][]string) (warnings []v1.Warning) {
 	for _, n := range names {
 		name := strings.Join(n, "/")

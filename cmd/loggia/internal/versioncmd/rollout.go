@@ -99,7 +99,7 @@ VERSION may be latest or another channel, which is resolved once.`,
 			return r, err
 		}
 		request.Soak = soak.String()
-		if *deadline != 0 { // older nodes refuse the field
+		if *deadline != 0 {
 			request.Deadline = deadline.String()
 		}
 		return cl.StartRollout(cmd.Context(), n[0], n[1], n[2], request, *precondition)

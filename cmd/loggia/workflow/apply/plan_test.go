@@ -12,7 +12,6 @@ import (
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/testing/harness/memservice"
 	"loggia/testing/harness/signer"
 )
@@ -316,22 +315,6 @@ func TestTwoSubscriptions(t *testing.T) {
 	if contains(t, staging.export(), "debian", "Local", "!first", "!feeds", "!Reader"); c.export() != before {
 		t.Errorf("the other subscription has changed:\n%s", c.export())
 	}
-}
-
-func TestOlderClusters(t *testing.T) {
-	c := newClusterAt(t, feature.EmptyChannels-1)
-	c.apply(debian("features: {SecurityType: TrustedLaunch}"), false)
-	c.refuses(debian("features: {SecurityType: TrustedLaunch}, channels: {stable: }"), false, "upgrade all nodes")
-
-	c.intercept = func(w http.ResponseWriter, r *http.Request) bool { // a server that omits features on /v1
-		old := r.URL.Path == "/v1/galleries/prod/images"
-		if old {
-			respond.JSON(w, http.StatusOK, v1.List[v1.Image]{Value: []v1.Image{{Gallery: "prod", Name: "debian"}}})
-		}
-		return old
-	}
-	_, err := Export(t.Context(), c.Options, Selection{})
-	contains(t, fmt.Sprint(err), "debian has features", "upgrade the cluster")
 }
 
 func TestExportNamesWhatItCannotDeclare(t *testing.T) {

@@ -44,7 +44,7 @@ func (s *session) readPrincipals(ctx context.Context, f *File, ids []string) err
 		for _, c := range credentials.Value {
 			insert(&f.Principals[s.principals.label(id)].FederatedCredentials, c.Name, federatedSettings(c))
 		}
-		return ignoreNotFound(err) // an older server has none
+		return ignoreNotFound(err) // the principal was deleted meanwhile
 	})
 }
 

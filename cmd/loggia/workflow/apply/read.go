@@ -51,17 +51,11 @@ func (s *session) readGallery(ctx context.Context, name string, g *Gallery) erro
 	}
 
 	images, err := s.Client.Images(ctx, name)
-	if err == nil {
-		err = s.checkPropertiesServed(ctx, s.id(in)+"/images", images.Value)
-	}
 	if err := s.tolerate(kindImage, in, err); err != nil {
 		return err
 	}
 
 	apps, err := s.Client.Applications(ctx, name)
-	if err == nil {
-		err = s.checkPropertiesServed(ctx, s.id(in)+"/applications", apps.Value)
-	}
 	if err := s.tolerate(kindApplication, in, err); err != nil {
 		return err
 	}

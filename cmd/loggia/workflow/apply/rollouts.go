@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -28,7 +27,7 @@ func (ch *Channel) rolloutRequest() v1.WaveRolloutRequest {
 		Soak:      ch.Soak.String(),
 		OnFailure: ch.OnFailure,
 	}
-	if ch.Deadline != 0 { // older nodes refuse the field
+	if ch.Deadline != 0 {
 		r.Deadline = ch.Deadline.String()
 	}
 	return r
@@ -36,16 +35,9 @@ func (ch *Channel) rolloutRequest() v1.WaveRolloutRequest {
 
 // supersedes reports whether a new rollout can replace the channel's active rollout in one request, without an abort.
 // It cannot if the required signing key changes, since the new key may not have signed the version of the active
-// rollout. A dry run shows whether the cluster supports the request, because a tenant may not read the cluster version.
-func (ch *Channel) supersedes(ctx context.Context, s *session, c *Change) bool {
-	if c.old.(*Channel).rollingOut() == "" || c.changes("requiredKey") {
-		return false
-	}
-	request := ch.rolloutRequest()
-	request.DryRun = true
-	request.Supersede = true
-	_, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, request, client.Precondition{})
-	return !errors.Is(err, client.ErrOldNode) && !errors.Is(err, gallery.ErrNotAllowed) && !errors.Is(err, gallery.ErrInvalid)
+// rollout.
+func (ch *Channel) supersedes(c *Change) bool {
+	return c.old.(*Channel).rollingOut() != "" && !c.changes("requiredKey")
 }
 
 func (ch *Channel) validateWaves(at address) (err error) {
@@ -101,11 +93,8 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 
 	c.warnf("this starts a rollout in the waves %s; the channel moves when it is done", strings.Join(ch.Waves, ", "))
 	request := ch.rolloutRequest()
-	request.DryRun, request.Supersede = true, ch.supersedes(ctx, s, c)
+	request.DryRun, request.Supersede = true, ch.supersedes(c)
 	planned, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, request, client.Precondition{})
-	if errors.Is(err, client.ErrOldNode) {
-		return refusef(gallery.ErrNotAllowed, "waves", "%v", err)
-	}
 	switch gallery.KindOf(err) { // other refusals are for what the plan itself may change, or for a caller who may only read
 	case gallery.ErrInvalid, gallery.ErrNotAllowed, gallery.ErrNotFound:
 		return refusef(gallery.KindOf(err), "version", "%s", rule(err))
@@ -125,7 +114,7 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 // startRollout replaces any active rollout. A new key comes first, so that it applies to the version.
 func (ch *Channel) startRollout(ctx context.Context, s *session, c *Change, unchanged client.Precondition) error {
 	request := ch.rolloutRequest()
-	request.Supersede = ch.supersedes(ctx, s, c)
+	request.Supersede = ch.supersedes(c)
 	if c.old.(*Channel).rollingOut() != "" && !request.Supersede {
 		aborted, err := s.Client.AbortRollout(ctx, c.gallery, c.definition, c.name, client.Precondition{})
 		if err != nil {

@@ -109,7 +109,7 @@ func checkExportable(ctx context.Context, cl *client.Client, o CreateOptions) er
 func (e *Export) addSignatures(ctx context.Context, cl *client.Client, o CreateOptions) error {
 	v := o.Version
 	list, err := cl.Signatures(ctx, v.Gallery, v.Image, v.Name)
-	if err != nil && !errors.Is(err, gallery.ErrNotFound) { // earlier releases have no signatures
+	if err != nil {
 		return err
 	}
 	for _, stored := range list.Value {

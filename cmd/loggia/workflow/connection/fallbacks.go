@@ -31,7 +31,7 @@ func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (found cont
 		return found, err
 	}
 
-	// Add the nodes of the region, because me.Nodes may be truncated, and release 0.4.0 sends only me.RegionNodes.
+	// Add the nodes of the region, because me.Nodes may be truncated.
 	var nodes []v1.NodeAddress
 	for _, node := range slices.Sorted(slices.Values(NodeURLs(me.RegionNodes))) {
 		nodes = append(nodes, v1.NodeAddress{URL: node, Region: me.Region})

@@ -41,7 +41,7 @@ type Context struct {
 type Discovery struct {
 	Fallbacks []string `json:"fallbacks,omitempty"` // of its region
 	Region    string   `json:"region,omitempty"`
-	// Remote is apart from Fallbacks because release 0.4.0 would use those nodes without keeping its region.
+	// Remote has nodes of other regions.
 	Remote     []v1.NodeAddress `json:"remote,omitempty"`
 	Discovered time.Time        `json:"discovered,omitzero"`
 }

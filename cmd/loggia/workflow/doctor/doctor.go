@@ -243,12 +243,7 @@ func (d *doctor) prependProblems(problems []v1.Problem) {
 	var listed []Finding
 	for _, p := range problems {
 		listed = append(listed, findingOf(p))
-		d.findings = slices.DeleteFunc(d.findings, func(f Finding) bool {
-			if p.ID == "" { // from an earlier release
-				return f.Check == p.Check && f.Subject == p.Subject && f.Advice == p.Advice
-			}
-			return f.ID == p.ID
-		})
+		d.findings = slices.DeleteFunc(d.findings, func(f Finding) bool { return f.ID == p.ID })
 	}
 	d.findings = append(listed, d.findings...)
 }

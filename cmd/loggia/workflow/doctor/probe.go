@@ -162,9 +162,6 @@ func (d *doctor) checkClock(address, dateHeader string, sent, received time.Time
 // checkClusterTime compares cluster time, which sets all deadlines, with this machine's clock. The status may be
 // several requests old, so a small offset is not reported.
 func (d *doctor) checkClusterTime(_ context.Context, _ *client.Client, status v1.Status) {
-	if status.ClusterTime.IsZero() { // an older release
-		return
-	}
 	const advice = "Fix the clocks that are wrong, then run: loggia operator expiry resume"
 	offset := time.Until(status.ClusterTime).Round(time.Second)
 	shown := status.ClusterTime.UTC().Format(time.RFC3339)

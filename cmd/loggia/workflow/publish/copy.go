@@ -129,9 +129,6 @@ func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
 			return v, err
 		}
 	}
-	if err := o.discardFailedImport(ctx, pl); err != nil {
-		return v, err
-	}
 
 	query := url.Values{}
 	if v.ReplacesImport != "" {

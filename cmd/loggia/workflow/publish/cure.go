@@ -158,7 +158,7 @@ func (p Publisher) explainRefusal(ctx context.Context, v v1.Version, d v1.Disk) 
 	if err != nil || !disks[d.LUN].lacksData() {
 		return err
 	}
-	return cannotCure(v, "the cluster cannot repair it from this upload, for example because a node runs an earlier release")
+	return cannotCure(v, "the cluster cannot repair it from this upload")
 }
 
 func cannotCure(v v1.Version, why string) error {

@@ -56,7 +56,7 @@ func (p Publisher) complete(ctx context.Context, r Request, found lookups) (pl p
 
 	defaults := found.image
 	if r.NoDefaults {
-		v.IgnoreDefaults = defaults.DefaultEncryptionSet != nil // the regions are always named, and older nodes lack the field
+		v.IgnoreDefaults = defaults.DefaultEncryptionSet != nil // the regions are always named
 		defaults = v1.Image{}
 	}
 	planned := pl.planned

@@ -49,7 +49,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		return v1.Estimate{}, err
 	}
 	if have != nil {
-		if err := p.checkReplaceable(ctx, r, *have, v); err != nil {
+		if err := p.checkReplaceable(ctx, *have); err != nil {
 			return v1.Estimate{}, err
 		}
 	}
@@ -70,9 +70,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		}
 		return bytes, nil
 	}
-	return estimateNew(v, have != nil, func(v v1.Version) (v1.Estimate, error) {
-		return refineEstimate(ctx, p.Client, v, request, r.Bases, missing)
-	})
+	return refineEstimate(ctx, p.Client, v, request, r.Bases, missing)
 }
 
 // EstimateUpdate estimates the transfers that applying patch to an existing version would cause. It compares manifests

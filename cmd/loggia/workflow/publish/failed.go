@@ -23,11 +23,6 @@ func hasFailedImport(v v1.Version) bool {
 	return slices.ContainsFunc(v.Imports, func(i v1.Import) bool { return i.Reason != "" })
 }
 
-// replaceable reports whether have is a failed import that the cluster replaces in one write. have may be nil.
-func replaceable(have *v1.Version) bool {
-	return have != nil && FailedImport(*have) && have.Imports[0].Replaceable
-}
-
 // inheriting completes a request that replaces a failed import with those of its settings that the uploads and the early
 // checks need. The cluster keeps the others. have may be any version, or nil.
 func (r Request) inheriting(have *v1.Version, connected string) Request {
@@ -35,10 +30,8 @@ func (r Request) inheriting(have *v1.Version, connected string) Request {
 		return r
 	}
 	v := &r.Version
-	if replaceable(have) {
-		v.ReplacesImport = have.ETag
-		v.EncryptionSet = cmp.Or(v.EncryptionSet, have.EncryptionSet)
-	}
+	v.ReplacesImport = have.ETag
+	v.EncryptionSet = cmp.Or(v.EncryptionSet, have.EncryptionSet)
 	v.ReplicaCount = cmp.Or(v.ReplicaCount, have.ReplicaCount)
 	v.StorageClass = cmp.Or(v.StorageClass, have.StorageClass)
 
@@ -57,7 +50,7 @@ func (r Request) inheriting(have *v1.Version, connected string) Request {
 		was := targetIn(*have, t.Name)
 		v.TargetRegions[i].ReplicaCount = cmp.Or(t.ReplicaCount, was.ReplicaCount)
 		v.TargetRegions[i].StorageClass = cmp.Or(t.StorageClass, was.StorageClass)
-		if replaceable(have) && r.liftsExclusion(*have) { // only a region's field can tell false from absent
+		if r.liftsExclusion(*have) { // only a region's field can tell false from absent
 			v.TargetRegions[i].ExcludeFromLatest = new(false)
 		}
 	}
@@ -94,21 +87,9 @@ func cannotReplace(failed v1.Version, cause error) error {
 	return fmt.Errorf("cannot replace the failed import of %s: %w", nameOf(failed), cause)
 }
 
-func excludedIn(v v1.Version, region string) bool {
-	return *cmp.Or(targetIn(v, region).ExcludeFromLatest, &v.ExcludeFromLatest)
-}
-
-// checkReplaceable tells, before any data is sent, whether v can take the place of a failed import. It ignores the
-// channels and locks that the caller may not list.
-func (p Publisher) checkReplaceable(ctx context.Context, r Request, failed, v v1.Version) error {
-	if !replaceable(&failed) {
-		if r.liftsExclusion(failed) {
-			failed.ExcludeFromLatest = false
-		}
-		if err := p.checkNothingLost(ctx, failed, v); err != nil {
-			return err
-		}
-	}
+// checkReplaceable tells, before any data is sent, whether a new version can take the place of a failed import. It ignores
+// the channels and locks that the caller may not list.
+func (p Publisher) checkReplaceable(ctx context.Context, failed v1.Version) error {
 	channels, err := p.Client.Channels(ctx, failed.Gallery, failed.Image)
 	if err != nil && !errors.Is(err, gallery.ErrForbidden) {
 		return err
@@ -136,18 +117,4 @@ func (p Publisher) checkReplaceable(ctx context.Context, r Request, failed, v v1
 		}
 	}
 	return err
-}
-
-// unusedNumber is the highest version number.
-const unusedNumber = "2147483647.2147483647.2147483647"
-
-// estimateNew calls estimate for the new version v. Older nodes refuse to estimate a version whose name a failed import
-// holds, so it then asks for the same version under another number.
-func estimateNew(v v1.Version, replaces bool, estimate func(v1.Version) (v1.Estimate, error)) (v1.Estimate, error) {
-	result, err := estimate(v)
-	if replaces && errors.Is(err, gallery.ErrConflict) {
-		v.Name = unusedNumber
-		return estimate(v)
-	}
-	return result, err
 }

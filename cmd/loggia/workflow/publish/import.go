@@ -49,9 +49,6 @@ type fromURL struct {
 }
 
 func (o fromURL) create(ctx context.Context, pl plan) (v1.Version, error) {
-	if err := o.discardFailedImport(ctx, pl); err != nil {
-		return pl.version, err
-	}
 	return o.Client.PutVersion(ctx, pl.version, client.Precondition{OnlyNew: true})
 }
 
@@ -67,9 +64,7 @@ func (o fromURL) retry(ctx context.Context, pl plan) (_ v1.Version, retried bool
 	}
 	v, err := o.resend(ctx, have)
 	// A caller who may only add versions is forbidden any change, so the cluster does not say that the source differs.
-	// With an account, the refusal may concern the account instead, which an older cluster finds only after the deletion.
-	harmless := o.source.Account == "" || replaceable(&have)
-	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) && harmless {
+	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) {
 		return have, false, nil
 	}
 	return v, err == nil, err

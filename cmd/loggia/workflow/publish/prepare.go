@@ -55,7 +55,7 @@ func (p Publisher) admit(ctx context.Context, r Request, pl plan) (id string, er
 		return "", err
 	}
 	if pl.existing != nil {
-		if err := p.checkReplaceable(ctx, r, *pl.existing, v); err != nil {
+		if err := p.checkReplaceable(ctx, *pl.existing); err != nil {
 			return "", err
 		}
 	}
@@ -159,8 +159,8 @@ func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location 
 		if id, err := p.createDefinition(ctx, d, location); err != nil || id != "" {
 			return id, err
 		}
-		// A publisher may have a role on the definition only. Older servers return an id for the gallery only.
-		if found, err := cl.Image(ctx, d.Gallery, d.Name); err == nil && found.ID != "" {
+		// A publisher may have a role on the definition only.
+		if found, err := cl.Image(ctx, d.Gallery, d.Name); err == nil {
 			return found.ID, nil
 		}
 	}

@@ -122,9 +122,6 @@ type fromDisks struct {
 }
 
 func (o *fromDisks) create(ctx context.Context, pl plan) (v1.Version, error) {
-	if err := o.discardFailedImport(ctx, pl, o.request.Sources...); err != nil {
-		return pl.version, err
-	}
 	o.checkFirmware(ctx, o.request)
 	v, err := o.uploadAndWrite(ctx, pl.version, pl.upload)
 	if err == nil {
@@ -179,17 +176,6 @@ func (o *fromDisks) uploadAndWrite(ctx context.Context, v v1.Version, request v1
 		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk, HostCaching: s.HostCaching})
 	}
 
-	created, err := p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
-	if !client.LacksField(err, "hostCaching") {
-		return created, err
-	}
-
-	if p.Warn != nil {
-		p.Warn(v.Name + ": hostCaching is not kept, because the cluster runs an earlier release")
-	}
-	for i := range v.Disks {
-		v.Disks[i].HostCaching = ""
-	}
 	return p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
 }
 

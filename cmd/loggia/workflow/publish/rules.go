@@ -174,11 +174,9 @@ func (p Publisher) checkPlacement(ctx context.Context, pl plan) error {
 	if pl.upload.Location == "" && len(v.TargetRegions) == 1 && v.TargetRegions[0] == (v1.TargetRegion{Name: v.Location}) {
 		return nil
 	}
-	_, err := estimateNew(v, pl.existing != nil, func(v v1.Version) (v1.Estimate, error) {
-		return p.Client.Estimate(ctx, v.Gallery, v.Image, v.Name,
-			v1.EstimateRequest{Location: v.Location, VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions}})
-	})
-	if !refused(err) { // older nodes lack the route, and the write is checked anyway
+	_, err := p.Client.Estimate(ctx, v.Gallery, v.Image, v.Name,
+		v1.EstimateRequest{Location: v.Location, VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions}})
+	if !refused(err) { // the write is checked anyway
 		return nil
 	}
 	return err

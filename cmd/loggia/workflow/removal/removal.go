@@ -68,7 +68,7 @@ func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Pl
 	if image == "" {
 		images, imagesErr := cl.Images(ctx, galleryName)
 		apps, appsErr := cl.Applications(ctx, galleryName)
-		if err := errors.Join(imagesErr, ignoreNotFound(appsErr)); err != nil { // older nodes lack the route
+		if err := errors.Join(imagesErr, appsErr); err != nil {
 			return p, err
 		}
 		definitions = slices.Concat(images.Value, apps.Value)
@@ -203,9 +203,9 @@ func HolderWarnings(name string, h *v1.Holders) []v1.Warning {
 }
 
 // UnknownImpact warns that a request about a deletion has failed, because silence would mean that nothing is affected.
-// A deletion needs neither the right to read nor a node that has the route, so those errors give no warning.
+// A deletion does not need the right to read, so that error gives no warning.
 func UnknownImpact(question string, err error) []v1.Warning {
-	if ignoreNotFound(err) == nil || errors.Is(err, gallery.ErrForbidden) || errors.Is(err, client.ErrOldNode) {
+	if ignoreNotFound(err) == nil || errors.Is(err, gallery.ErrForbidden) {
 		return nil
 	}
 	if errors.Is(err, gallery.ErrInvalid) { // the deletion itself reports a bad name

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
@@ -43,7 +42,7 @@ func (p *Plan) selectVersions(ctx context.Context, image v1.Image, versions []v1
 
 	needs, err := p.cl.VersionNeeds(ctx, r.Gallery, image.Name, p.Region)
 	switch {
-	case errors.Is(err, client.ErrOldNode) || errors.Is(err, gallery.ErrForbidden):
+	case errors.Is(err, gallery.ErrForbidden):
 		p.warnPlainSelection(err)
 		return plain, nil
 	case err != nil:
