@@ -11,7 +11,7 @@ import (
 
 // Limits of the activity log.
 const (
-	ActivityRetention = 90 * 24 * time.Hour
+	ActivityRetention = 400 * 24 * time.Hour
 	EventsPerSegment  = 1024
 	maxEventText      = 1024 // bytes of a resource id or a note
 	maxEventName      = 256  // bytes of any other field

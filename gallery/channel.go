@@ -16,6 +16,7 @@ const (
 	MaxChannelDepth     = 20   // versions that a region remembers for rollbacks, including the current one
 	MaxChannelKey       = 8192 // bytes of PEM
 	MaxRevocationReason = 1024 // bytes
+	MaxReleaseReason    = 256  // bytes
 )
 
 // ChannelName is the name of a channel. It is also valid as an OCI tag and as part of a file name.
@@ -74,13 +75,26 @@ const (
 	ChannelActionUnrevoke ChannelAction = "unrevoke" // the version returned to the channel
 )
 
+// The actions in Rollout.Setbacks. None of them has moved the channel.
+const (
+	ChannelActionStart ChannelAction = "start" // a rollout of the version started, which was later halted or aborted
+	ChannelActionHalt  ChannelAction = "halt"
+	ChannelActionAbort ChannelAction = "abort"
+)
+
 // ChannelMove is one item of a channel's history.
 type ChannelMove struct {
 	Action  ChannelAction `cbor:"1,keyasint"`
 	Version Version       `cbor:"2,keyasint"`
 	Regions []RegionName  `cbor:"3,keyasint,omitempty"` // empty: all
 	Time    time.Time     `cbor:"4,keyasint"`
-	By      string        `cbor:"5,keyasint,omitempty"`
+	By      string        `cbor:"5,keyasint,omitempty"` // a principal's id, or the name of an operator token
+	// ByName is the caller's name at that time, so it outlives the principal.
+	ByName string `cbor:"6,keyasint,omitempty" since:"20"`
+	Reason string `cbor:"7,keyasint,omitempty" since:"20"`
+	// Rollout and Cause are set only in Rollout.Setbacks.
+	Rollout uint64       `cbor:"8,keyasint,omitempty" since:"20"`
+	Cause   RolloutCause `cbor:"9,keyasint,omitempty" since:"20"`
 }
 
 // Stack returns the versions that a region considers, newest first.
@@ -142,9 +156,20 @@ type Revocation struct {
 func CheckRevocationReason(reason string) error {
 	var f faults
 	f.unless(strings.TrimSpace(reason) != "", "reason", "required; readers of the version will see it")
-	f.text("reason", reason, MaxRevocationReason)
-	f.unless(!strings.ContainsFunc(reason, unicode.IsControl), "reason", "must be one line without control characters")
+	f.reason(reason, MaxRevocationReason)
 	return f.err()
+}
+
+// CheckReleaseReason checks the optional reason of a move, a rollback or a rollout.
+func CheckReleaseReason(reason string) error {
+	var f faults
+	f.reason(reason, MaxReleaseReason)
+	return f.err()
+}
+
+func (f *faults) reason(reason string, limit int) {
+	f.text("reason", reason, limit)
+	f.unless(!strings.ContainsFunc(reason, unicode.IsControl), "reason", "must be one line without control characters")
 }
 
 // Numbered reports whether the reference names a version by its number, and not by "latest" or a channel.

@@ -122,6 +122,12 @@ type Rollout struct {
 	Busy      time.Duration `cbor:"18,keyasint,omitempty" since:"14"`
 	BusySince time.Time     `cbor:"19,keyasint,omitzero" since:"14"`
 	InNoWave  int           `cbor:"20,keyasint,omitempty" since:"14"` // hosts of the channel at the end, with the pinned ones
+
+	CreatedByName string `cbor:"21,keyasint,omitempty" since:"20"`
+	Reason        string `cbor:"22,keyasint,omitempty" since:"20"`
+	// Setbacks has the starts, halts and aborts of the channel's recent rollouts that were halted or aborted, newest first.
+	// They are apart from Channel.History, which names only versions that the channel has served.
+	Setbacks []ChannelMove `cbor:"23,keyasint,omitempty" since:"20"`
 }
 
 // BusyFor returns how long the current wave has taken, without soaks, pauses and waits for download windows.

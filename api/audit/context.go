@@ -44,6 +44,7 @@ type trail struct {
 	mu        sync.Mutex
 	attempt   gallery.Event // its category is empty for a request that is logged only if it is denied
 	denied    gallery.Event
+	subject   string // see Subject
 	committed bool
 	content   bool   // see Content
 	selected  string // see Selected
@@ -75,6 +76,13 @@ func Attempt(ctx context.Context, operation, id string, write bool) {
 	}
 	updateTrail(ctx, func(t *trail) { t.attempt = newEvent(ctx, category, operation, id) })
 }
+
+// DryRun notes that a request for a write only previews it. Like a read, the request is then logged only if it is denied.
+func DryRun(ctx context.Context) { updateTrail(ctx, func(t *trail) { t.attempt.Category = "" }) }
+
+// Subject names what a request is about, if the scope of its permission check does not. The name becomes the note of the
+// event if the request fails before it proposes a command.
+func Subject(ctx context.Context, name string) { updateTrail(ctx, func(t *trail) { t.subject = name }) }
 
 // Download marks a request that returns the contents of a resource. Call it before the response starts.
 func Download(ctx context.Context, resourceType, id string) {

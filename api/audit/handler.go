@@ -103,6 +103,7 @@ func (t *trail) outcome(status int, code string) gallery.Event {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		event.Category = gallery.CategorySecurity
 	}
+	event.Note = cmp.Or(event.Note, t.subject)
 	event.Status, event.Code = gallery.EventFailed, cmp.Or(code, strings.ReplaceAll(http.StatusText(status), " ", ""))
 	return event
 }

@@ -171,6 +171,19 @@ func noteAttempt(rule *Rule, names Names, r *http.Request) {
 	}
 	write := r.Method != http.MethodGet && r.Method != http.MethodHead && !read && !rule.NoChange
 	audit.Attempt(r.Context(), operation, t.Scope, write)
+	audit.Subject(r.Context(), subjectOf(r, t.Scope))
+}
+
+// subjectOf lists the names in a request's path that a scope does not contain, such as "host berlin". It leaves out the ids
+// of tokens and secrets, in whose place a user may have pasted the secret itself.
+func subjectOf(r *http.Request, scope string) string {
+	var names []string
+	for _, kind := range []string{"host", "channel", "feed", "region", "principal", "issuer"} {
+		if name := r.PathValue(kind); name != "" && !strings.HasSuffix(scope, "/"+name) {
+			names = append(names, kind+" "+name)
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // markShared marks a request that names a shared gallery, or refuses it if the route is not open to consumers.

@@ -61,8 +61,10 @@ func (h *handler) deploymentRoutesAt(collection string, aliases ...string) []rou
 		{method: http.MethodHead, path: one, action: "read", large: true, do: h.withDeployment(headDeployment)},
 		{method: http.MethodPut, path: one, action: "write", write: true, large: true, do: h.withPlan(h.putDeployment)},
 		{method: http.MethodDelete, path: one, action: "delete", write: true, do: h.deleteDeployment},
-		{method: post, path: one + "/validate", action: "validate/action", write: true, large: true, do: h.withPlan(h.validateDeployment)},
-		{method: post, path: one + "/whatIf", action: "whatIf/action", write: true, large: true, do: h.withPlan(h.whatIf)},
+		{method: post, path: one + "/validate", action: "validate/action", write: true, preview: true, large: true,
+			do: h.withPlan(h.validateDeployment)},
+		{method: post, path: one + "/whatIf", action: "whatIf/action", write: true, preview: true, large: true,
+			do: h.withPlan(h.whatIf)},
 		{method: post, path: one + "/cancel", action: "cancel/action", write: true, large: true, do: h.withDeployment(h.cancelDeployment)},
 		{method: post, path: one + "/exportTemplate", action: "exportTemplate/action", large: true, do: h.withDeployment(exportTemplate)},
 		{

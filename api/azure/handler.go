@@ -154,7 +154,7 @@ func (h *handler) authorized(w http.ResponseWriter, r *http.Request, req *reques
 }
 
 func (h *handler) serve(req *request, route *route) {
-	audit.Attempt(req.Context(), req.operationName(route), req.id.Resource().String(), route.write)
+	audit.Attempt(req.Context(), req.operationName(route), req.id.Resource().String(), route.write && !route.preview)
 	defer req.memory.release()
 	a, err := h.do(req, route)
 	if err == nil {

@@ -12,15 +12,16 @@ import (
 // route is an entry of the route table. Each route needs an action, or newRouter panics (S1). The exception is an open
 // route, which any principal may call and which returns only what that principal may see.
 type route struct {
-	method string
-	path   string                // "/subscriptions/{sub}/..."; a first segment "{scope}" stands for any resource
-	action string                // checked at the scope of the path before do is called
-	open   bool                  // needs no action, because the response holds only what the caller may see
-	write  bool                  // is forwarded to the leader
-	large  bool                  // its bodies count toward the memory for templates; see admitLarge
-	scope  func(*request) string // where the action is checked; nil: the path's own resource
-	do     func(*request) (answer, error)
-	kind   *kind // set on the routes of a tracked resource
+	method  string
+	path    string                // "/subscriptions/{sub}/..."; a first segment "{scope}" stands for any resource
+	action  string                // checked at the scope of the path before do is called
+	open    bool                  // needs no action, because the response holds only what the caller may see
+	write   bool                  // is forwarded to the leader
+	large   bool                  // its bodies count toward the memory for templates; see admitLarge
+	preview bool                  // it changes nothing, so the activity log has it only if it is denied
+	scope   func(*request) string // where the action is checked; nil: the path's own resource
+	do      func(*request) (answer, error)
+	kind    *kind // set on the routes of a tracked resource
 
 	filtered bool // a list that also serves callers who may read only a part of it; do must apply request.reads
 	// defaultVersion serves a request that has no api-version. Without it, such a request is refused.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net/url"
 
 	"loggia/api/v1"
 )
@@ -23,6 +24,11 @@ func (c *Client) Channel(ctx context.Context, g, i, name string) (v1.Channel, er
 // ChannelHistory lists the recent moves of a channel, newest first.
 func (c *Client) ChannelHistory(ctx context.Context, g, i, name string) (v1.List[v1.ChannelMove], error) {
 	return fetch[v1.List[v1.ChannelMove]](ctx, c, channelPath(g, i, name, "history"), nil)
+}
+
+// ChannelHistoryWithRollouts is ChannelHistory with the starts, halts and aborts of the rollouts that were halted or aborted.
+func (c *Client) ChannelHistoryWithRollouts(ctx context.Context, g, i, name string) (v1.List[v1.ChannelMove], error) {
+	return fetch[v1.List[v1.ChannelMove]](ctx, c, channelPath(g, i, name, "history"), url.Values{"rollouts": {"true"}})
 }
 
 // SetChannel creates or moves a channel.

@@ -36,7 +36,17 @@ func (c *Client) PromoteRollout(ctx context.Context, g, i, channel string, r v1.
 
 // AbortRollout ends a rollout. Its hosts return to the channel's version.
 func (c *Client) AbortRollout(ctx context.Context, g, i, channel string, p Precondition) (v1.WaveRollout, error) {
-	return c.changeRollout(ctx, channelPath(g, i, channel, "rollout", "abort"), nil, p)
+	return c.AbortRolloutWithReason(ctx, g, i, channel, "", p)
+}
+
+// AbortRolloutWithReason is AbortRollout with a reason for the channel's history and the activity log.
+func (c *Client) AbortRolloutWithReason(ctx context.Context, g, i, channel, reason string, p Precondition) (out v1.WaveRollout, err error) {
+	abort := call{method: post, path: channelPath(g, i, channel, "rollout", "abort"), out: &out, header: p.header()}
+	if reason != "" {
+		abort.query = url.Values{"reason": {reason}}
+	}
+	err = c.do(ctx, abort)
+	return out, err
 }
 
 // WaveRollout returns a channel's last rollout. It is a strong read, for the reason given at Rollouts.

@@ -13,6 +13,7 @@ import (
 type RolloutService interface {
 	StartRollout(context.Context, resource.ChannelRef, resource.Write, v1.WaveRolloutRequest) (v1.WaveRollout, error)
 	StopRollout(context.Context, resource.ChannelRef, resource.Write, gallery.RolloutState) (v1.WaveRollout, error)
+	AbortRollout(ctx context.Context, ref resource.ChannelRef, w resource.Write, reason string) (v1.WaveRollout, error)
 	ResumeRollout(context.Context, resource.ChannelRef, resource.Write, v1.RolloutResume) (v1.WaveRollout, error)
 	PromoteRollout(context.Context, resource.ChannelRef, resource.Write, v1.RolloutPromotion) (v1.WaveRollout, error)
 	WaveRollout(context.Context, resource.ChannelRef) (v1.WaveRollout, error)
@@ -42,7 +43,7 @@ func (h *Handler) PauseRollout(r *http.Request) (v1.WaveRollout, error) {
 
 // AbortRollout serves POST .../rollout/abort.
 func (h *Handler) AbortRollout(r *http.Request) (v1.WaveRollout, error) {
-	return changeRollout(r, gallery.RolloutAborted, h.s.Hosts.StopRollout)
+	return changeRollout(r, r.URL.Query().Get("reason"), h.s.Hosts.AbortRollout)
 }
 
 // ResumeRollout serves POST .../rollout/resume.

@@ -140,6 +140,7 @@ func toVersion(v resource.Version) v1.Version {
 
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
 	out.Encrypted = out.EncryptionSet != ""
+	out.PublishedBy, out.PublishedByName = v.CreatedBy, v.CreatedByName
 	out.BIOSOnly = v.BIOSOnly
 	out.ImportedFile = v1.ImportedFile(v.ImportedFile)
 	out.DownloadCount = v.Downloads.Count
@@ -150,7 +151,7 @@ func toVersion(v resource.Version) v1.Version {
 	if q := v.Quarantine; q != nil {
 		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
 	}
-	out.Revocation, out.Warnings = (*v1.Revocation)(v.Revocation), resource.Warnings(v.LostAliases)
+	out.Revocation, out.Warnings = resource.Revocation(v.Revocation, v.RevokedByName), resource.Warnings(v.LostAliases)
 	out.Warnings = append(out.Warnings, v.Placement...)
 	out.RevocationUndone, out.UnconfirmedRegions = v.RevocationUndone, regionStrings(v.UnconfirmedRegions)
 	out.FailedRollout = string(v.FailedRollout)

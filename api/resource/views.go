@@ -22,6 +22,8 @@ type Version struct {
 	LostAliases  []gallery.Alias // after a change: those that it left without a version
 	Placement    []v1.Warning    // after a change: about the replicas that it added
 
+	CreatedByName, RevokedByName string // of principals that still exist
+
 	RevocationUndone   uint64
 	UnconfirmedRegions []gallery.RegionName // after a revocation: those that may not know of it
 	Holders            *v1.Holders          // after a revocation, if any host holds it

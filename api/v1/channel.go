@@ -37,20 +37,26 @@ type ChannelRequest struct {
 	Version     string   `json:"version,omitempty"`     // a number; may be absent if only the key changes
 	Regions     []string `json:"regions,omitempty"`     // default: all
 	RequiredKey *string  `json:"requiredKey,omitempty"` // PEM public key; empty removes it, absent keeps it
+	Reason      string   `json:"reason,omitempty"`      // one line of up to 256 bytes, for the history and the activity log
 }
 
 // ChannelRollback moves a channel back.
 type ChannelRollback struct {
 	Regions []string `json:"regions,omitempty"` // default: wherever the version that was set last is on top
+	Reason  string   `json:"reason,omitempty"`  // one line of up to 256 bytes, for the history and the activity log
 }
 
-// ChannelMove is one item of a channel's history.
+// ChannelMove is one item of a channel's history. With the parameter rollouts=true, the history also has the actions start,
+// halt and abort, for the rollouts that were halted or aborted. Those have not moved the channel.
 type ChannelMove struct {
 	Action  string    `json:"action"`            // set, rollback, revoke or unrevoke
 	Version string    `json:"version"`           // for rollback and revoke, the version that was left
 	Regions []string  `json:"regions,omitempty"` // absent: all
 	Time    time.Time `json:"time"`
-	By      string    `json:"by,omitempty"`
+	By      string    `json:"by,omitempty"` // a principal's id, or the name of an operator token
+	ByName  string    `json:"byName,omitempty"`
+	Reason  string    `json:"reason,omitempty"`
+	Cause   string    `json:"cause,omitempty"` // of a halt or an abort, such as failures, deadline or request
 }
 
 // VersionChannel is a channel that resolves to a version.
@@ -63,6 +69,7 @@ type VersionChannel struct {
 type Revocation struct {
 	Reason string    `json:"reason"`
 	By     string    `json:"by,omitempty"`
+	ByName string    `json:"byName,omitempty"`
 	Time   time.Time `json:"time,omitzero"`
 }
 

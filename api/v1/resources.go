@@ -57,6 +57,11 @@ type Version struct {
 	Warnings   []Warning        `json:"warnings,omitempty"`   // only in the response to a change
 	BIOSOnly   bool             `json:"biosOnly,omitempty"`   // its imported OS disk is partitioned for a BIOS, without an EFI partition
 
+	// PublishedBy is read-only: a principal's id, or the name of an operator token. Consumers of a shared gallery get neither
+	// it nor PublishedByName.
+	PublishedBy     string `json:"publishedBy,omitempty"`
+	PublishedByName string `json:"publishedByName,omitempty"`
+
 	// ImportedFile is read-only, and set if the version was imported from a file with a checksum.
 	ImportedFile ImportedFile `json:"importedFile,omitzero"`
 

@@ -41,7 +41,8 @@ type WaveRolloutRequest struct {
 	// Deadline fails the rollout if a wave takes longer, without soaks, pauses and waits for download windows.
 	Deadline string `json:"deadline,omitempty"`
 	// Supersede replaces an active rollout. Unless that has failed, it does not count as aborted.
-	Supersede bool `json:"supersede,omitempty"`
+	Supersede bool   `json:"supersede,omitempty"`
+	Reason    string `json:"reason,omitempty"` // one line of up to 256 bytes, for the history and the activity log
 }
 
 // Plan checks and converts the request's settings.
@@ -111,6 +112,9 @@ type WaveRollout struct {
 	StartedBy string    `json:"startedBy,omitempty"`
 	Updated   time.Time `json:"updated,omitzero"`
 	ETag      string    `json:"etag,omitempty"`
+
+	StartedByName string `json:"startedByName,omitempty"`
+	Reason        string `json:"reason,omitempty"` // that was given at the start
 }
 
 // Wave is one step of a WaveRollout. The hosts of a pending one are a forecast.

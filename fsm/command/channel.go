@@ -39,6 +39,7 @@ type ChannelSet struct {
 	SetKey bool         `cbor:"5,keyasint,omitempty"`
 	Key    string       `cbor:"6,keyasint,omitempty"`
 	If     Precondition `cbor:"7,keyasint,omitzero"`
+	Reason string       `cbor:"8,keyasint,omitempty" since:"20"`
 }
 
 // ChannelRollback moves each of the regions back by one version. Without regions, it removes the most recently set
@@ -49,6 +50,7 @@ type ChannelRollback struct {
 	Name    gallery.ChannelName  `cbor:"2,keyasint"`
 	Regions []gallery.RegionName `cbor:"3,keyasint,omitempty"`
 	If      Precondition         `cbor:"4,keyasint,omitzero"`
+	Reason  string               `cbor:"5,keyasint,omitempty" since:"20"`
 }
 
 // ChannelDelete removes a channel and its history.
@@ -92,10 +94,12 @@ func (c *ChannelSet) Check() error {
 			Message: fmt.Sprintf("at most %d bytes", gallery.MaxChannelKey),
 		}
 	}
-	return checkChannel(c.Image, c.Name, c.Regions)
+	return first(checkChannel(c.Image, c.Name, c.Regions), gallery.CheckReleaseReason(c.Reason))
 }
 
-func (c *ChannelRollback) Check() error { return checkChannel(c.Image, c.Name, c.Regions) }
+func (c *ChannelRollback) Check() error {
+	return first(checkChannel(c.Image, c.Name, c.Regions), gallery.CheckReleaseReason(c.Reason))
+}
 
 func (c *ChannelDelete) Check() error { return checkChannel(c.Image, c.Name, nil) }
 

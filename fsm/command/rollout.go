@@ -41,7 +41,8 @@ type RolloutStart struct {
 	Version gallery.Version     `cbor:"2,keyasint"`
 	Plan    gallery.RolloutPlan `cbor:"3,keyasint"`
 	// Supersede ends an active rollout instead of failing. That one counts as aborted only if it has failed.
-	Supersede bool `cbor:"4,keyasint,omitempty" since:"14"`
+	Supersede bool   `cbor:"4,keyasint,omitempty" since:"14"`
+	Reason    string `cbor:"5,keyasint,omitempty" since:"20"`
 }
 
 // RolloutStop pauses, halts or aborts a rollout. A repeat changes nothing, and neither does pausing a halted one.
@@ -50,6 +51,7 @@ type RolloutStop struct {
 	State   gallery.RolloutState `cbor:"2,keyasint"`
 	Cause   gallery.RolloutCause `cbor:"3,keyasint"`
 	Refusal string               `cbor:"4,keyasint,omitempty"`
+	Reason  string               `cbor:"5,keyasint,omitempty" since:"20"` // the user's
 }
 
 // RolloutResume lets a rollout run again. If failures have halted it, they are counted from scratch.
@@ -98,7 +100,10 @@ func (t RolloutTarget) check() error {
 	return checkChannel(t.Image, t.Channel, nil)
 }
 
-func (c *RolloutStart) Check() error    { return first(c.Of.check(), c.Plan.Validate()) }
+func (c *RolloutStart) Check() error {
+	return first(c.Of.check(), c.Plan.Validate(), gallery.CheckReleaseReason(c.Reason))
+}
+
 func (c *RolloutAdvance) Check() error  { return c.Of.check() }
 func (c *RolloutProgress) Check() error { return c.Of.check() }
 func (c *RolloutPromote) Check() error  { return c.Of.check() }
@@ -107,7 +112,7 @@ func (c *RolloutStop) Check() error {
 	if !slices.Contains([]gallery.RolloutState{gallery.RolloutPaused, gallery.RolloutHalted, gallery.RolloutAborted}, c.State) {
 		return invalid("state", "must be paused, halted or aborted")
 	}
-	return c.Of.check()
+	return first(c.Of.check(), gallery.CheckReleaseReason(c.Reason))
 }
 
 func (c *RolloutResume) Check() error {

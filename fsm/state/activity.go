@@ -4,7 +4,11 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
+
+// ShortActivityRetention applies in place of gallery.ActivityRetention below feature.LongActivity.
+const ShortActivityRetention = 90 * 24 * time.Hour
 
 var (
 	activityHeads = &table[gallery.ActivityHead]{name: "activityHead",
@@ -41,7 +45,10 @@ func (v *View) ActivitySegment(last uint64) *gallery.ActivitySegment {
 // ExpiredActivity returns the oldest segments and events, up to the first that is still within retention. Dropping them
 // leaves no gap in the hash chain.
 func (v *View) ExpiredActivity(now time.Time) ([]*gallery.ActivitySegment, []*gallery.Event) {
-	cutoff := now.Add(-gallery.ActivityRetention)
+	cutoff := now.Add(-ShortActivityRetention)
+	if c := v.Cluster(); c != nil && c.Version >= feature.LongActivity {
+		cutoff = now.Add(-gallery.ActivityRetention)
+	}
 	segments := v.ActivitySegments()
 	for i, s := range segments {
 		if !s.Newest.Before(cutoff) {

@@ -85,6 +85,8 @@ var Parameters = map[string]Parameter{
 	"reads":         query("reads", boolean, "Include the read counts of each replica"),
 	"track":         query(v1.TrackParam, text, "Random id of at most 64 bytes, for getRequestState"),
 	"worker":        query("worker", integer, "Client worker that built the batch, 0 to 65535"),
+	"rollouts":      query("rollouts", boolean, "Include the starts, halts and aborts of rollouts that were halted or aborted"),
+	"reason":        query("reason", text, "One line of up to 256 bytes, for the channel's history and the activity log"),
 	"lost":          query("lost", boolean, "Its data is gone; drop its replicas"),
 	"force":         query("force", boolean, "Accept the loss of last copies or of the only usable key"),
 	"from":          query("from", text, "Sending region"),

@@ -33,7 +33,7 @@ func changesSince(v *state.View, since time.Time) (c changes) {
 	if segments := v.ActivitySegments(); len(segments) > 0 {
 		c.Incomplete = segments[len(segments)-1].Newest.After(since)
 	}
-	c.Incomplete = c.Incomplete || v.Meta().Time.Sub(since) > gallery.ActivityRetention
+	c.Incomplete = c.Incomplete || v.Meta().Time.Sub(since) > state.ShortActivityRetention
 	for _, e := range slices.Backward(events) {
 		changed := e.Category == gallery.CategoryAdministrative && e.Status != gallery.EventFailed && e.Operation != backupOperation
 		automatic := e.Method == "" && slices.Contains(automaticCallers, e.Caller)

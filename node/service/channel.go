@@ -37,8 +37,9 @@ func (s *Galleries) Channel(_ context.Context, ref resource.ChannelRef) (v1.Chan
 
 // ChannelHistory lists the recent moves of a channel, newest first.
 func (s *Galleries) ChannelHistory(_ context.Context, ref resource.ChannelRef) ([]gallery.ChannelMove, error) {
-	c, err := found(s.o.State.View().Channel(ref.Image, ref.Name), "get channel", ref.String())
-	return c.History, err
+	v := s.o.State.View()
+	c, err := found(v.Channel(ref.Image, ref.Name), "get channel", ref.String())
+	return channelHistory(v, &c, false), err
 }
 
 func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
@@ -113,7 +114,7 @@ func (s *Sharing) SharedChannels(ctx context.Context, ref gallery.SharedRef, q r
 
 // SetChannel creates or moves a channel.
 func (s *Galleries) SetChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write, r v1.ChannelRequest) (v1.Channel, error) {
-	c := &command.ChannelSet{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w)}
+	c := &command.ChannelSet{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w), Reason: r.Reason}
 	if r.Version != "" {
 		number, err := gallery.ParseVersion(r.Version)
 		if err != nil {
@@ -152,7 +153,7 @@ func (s *Galleries) checkKeyChange(ctx context.Context, ref resource.ChannelRef,
 func (s *Galleries) RollbackChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write,
 	r v1.ChannelRollback) (v1.Channel, error) {
 	return s.moveChannel(ctx, ref, w,
-		&command.ChannelRollback{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w)})
+		&command.ChannelRollback{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w), Reason: r.Reason})
 }
 
 func (s *Galleries) moveChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write, c command.Command) (v1.Channel, error) {

@@ -9,6 +9,7 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
+	"loggia/gallery"
 )
 
 // submit commits a command in the caller's name. Every write of this package goes through it.
@@ -20,7 +21,7 @@ func (s *core) submit(ctx context.Context, w resource.Write, c command.Command) 
 	header := command.Header{RequestID: who.RequestID, Principal: who.Principal, Time: time.Now(), Operation: w.Operation}
 	_, logged := c.(command.UserCommand)
 	if logged && s.logsActivity() {
-		header.Origin = new(audit.OriginOf(ctx))
+		header.Origin = new(s.originOf(ctx, c))
 	}
 	result, err := s.o.Log.Propose(ctx, header, c)
 	if err != nil {
@@ -30,6 +31,14 @@ func (s *core) submit(ctx context.Context, w resource.Write, c command.Command) 
 		audit.Committed(ctx)
 	}
 	return result, result.Failure()
+}
+
+// originOf returns the origin of a user's command, with a note that describes the command.
+func (s *core) originOf(ctx context.Context, c command.Command) gallery.Origin {
+	if note := eventNote(s.o.State.View(), c); note != "" {
+		ctx = audit.WithNote(ctx, note)
+	}
+	return audit.OriginOf(ctx)
 }
 
 // repeated reports whether the caller's request has already succeeded with a command of this kind. A deletion that

@@ -182,7 +182,7 @@ func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[galle
 		Name:       row.Ref.Version.String(),
 		State:      string(row.Aggregated(regions)),
 		Regions:    []v1.RegionStatus{},
-		Revocation: (*v1.Revocation)(v.Revocation(row.Ref)),
+		Revocation: resource.Revocation(v.Revocation(row.Ref), ""),
 	}
 
 	if q := v.Quarantine(row.Ref); q != nil {

@@ -37,9 +37,9 @@ func (e *Entry) NewEvent(c command.UserCommand) *gallery.Event {
 	case *command.RoleDelete:
 		event.Resource = subscriptionOfRole(e.Role(c.ID)) + action.ID
 	case *command.AssignmentPut:
-		detail = describeAssignment(&c.Assignment)
+		detail = e.describeAssignment(&c.Assignment)
 	case *command.AssignmentDelete:
-		detail = describeAssignment(e.Assignment(c.Scope, c.ID))
+		detail = e.describeAssignment(e.Assignment(c.Scope, c.ID))
 	case *command.GalleryShare:
 		detail = describeSharing(&c.Update)
 	case *command.LockPut:
@@ -63,8 +63,11 @@ func subscriptionOfRole(role *gallery.RoleDefinition) string {
 	return ""
 }
 
-func describeAssignment(a *gallery.RoleAssignment) string {
-	if a == nil {
+// Described reports whether the proposer has put the command's details into the note of its origin, with names.
+func (e *Entry) Described() bool { return e.Origin != nil && e.Knows(feature.DescribedEvents) }
+
+func (e *Entry) describeAssignment(a *gallery.RoleAssignment) string {
+	if a == nil || e.Described() {
 		return ""
 	}
 	return fmt.Sprintf("role %s, principal %s", a.Role, a.Principal)

@@ -7,6 +7,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/hosts"
 	"loggia/fsm/machine/internal/releases"
 	"loggia/fsm/machine/internal/replicas"
 	"loggia/fsm/machine/internal/tenancy"
@@ -95,6 +96,9 @@ func clusterSetVersion(e *apply.Entry, c *command.ClusterSetVersion) (*apply.Non
 		}
 		if row.Version < feature.SkippedFailures && c.Version >= feature.SkippedFailures {
 			releases.SkipEarlierFailures(e.Tx)
+		}
+		if row.Version < feature.HostSwitches && c.Version >= feature.HostSwitches {
+			hosts.LogCurrentVersions(e.Tx)
 		}
 		row.Version = c.Version
 		return nil

@@ -31,7 +31,9 @@ func hostPut(e *apply.Entry, c *command.HostPut) (*gallery.Host, error) {
 	row := c.Host
 	name := row.Ref.Name
 	sub := row.Ref.Subscription
-	e.AddNote(fmt.Sprintf("scope %s", row.Scope))
+	if !e.Described() {
+		e.AddNote(fmt.Sprintf("scope %s", row.Scope))
+	}
 
 	row.ETag = 0
 	row.Created = e.Now()
@@ -122,6 +124,7 @@ func hostDelete(e *apply.Entry, c *command.HostDelete) (*apply.None, error) {
 				state.Delete(e.Tx, member)
 			}
 		}
+		logSwitches(e.Tx, row, e.HostStatus(row.Ref), nil)
 		state.Delete(e.Tx, &gallery.HostStatus{Host: row.Ref})
 		state.Delete(e.Tx, row)
 	}
@@ -139,15 +142,16 @@ func existingHost(view *state.View, ref gallery.HostRef, p command.Precondition)
 func hostReports(e *apply.Entry, c *command.HostReports) (*apply.None, error) {
 	for _, change := range c.Changes {
 		if host := e.HostByID(change.Host); host != nil {
-			changeHostStatus(e.Tx, host.Ref, change)
+			changeHostStatus(e.Tx, host, change)
 		}
 	}
 	return nil, nil
 }
 
-func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
-	row := gallery.HostStatus{Host: ref}
-	if old := tx.HostStatus(ref); old != nil {
+func changeHostStatus(tx *state.Tx, host *gallery.Host, c command.HostChange) {
+	row := gallery.HostStatus{Host: host.Ref}
+	old := tx.HostStatus(host.Ref)
+	if old != nil {
 		row = *old
 	} else if c.Report == nil {
 		return
@@ -176,6 +180,7 @@ func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
 	}
 
 	addChanges(tx, &row, &before)
+	logSwitches(tx, host, old, &row)
 	state.Put(tx, &row)
 }
 

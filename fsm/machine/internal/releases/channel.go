@@ -15,9 +15,15 @@ import (
 type channelStack = []gallery.ChannelEntry
 
 func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
+	return setChannel(e, authorOf(e, c.Reason), c)
+}
+
+func setChannel(e *apply.Entry, by author, c *command.ChannelSet) (*apply.None, error) {
+	defer noteReason(e, by.reason)
 	regions := slices.Compact(slices.Sorted(slices.Values(c.Regions)))
 	if c.Version != nil {
 		e.AddNote("set to " + c.Version.String() + inRegions(regions))
+		noteDisk(e, c.Image, *c.Version)
 	}
 	old, err := channelToSet(e.Tx, c)
 	if err != nil {
@@ -34,7 +40,7 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 		if err := checkChannelVersion(e.View, &row, *c.Version, regions); err != nil {
 			return nil, apply.WithResource(err, row.String())
 		}
-		abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
+		abortRollout(e, by, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
 		if len(regions) == 0 {
 			forgetAbort(e.Tx, c.Image, c.Name, *c.Version)
 		}
@@ -50,7 +56,7 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 			row.Regional = old.Regional
 		}
 		if moved || undoneRollout(e, old) != nil { // after an abort, the old version can be released again
-			recordChannelMove(e, &row, gallery.ChannelActionSet, *c.Version, regions)
+			recordChannelMove(e, by, &row, gallery.ChannelActionSet, *c.Version, regions)
 		}
 	}
 
@@ -125,6 +131,8 @@ func checkChannelRegions(view *state.View, regions []gallery.RegionName) error {
 }
 
 func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, error) {
+	by := authorOf(e, c.Reason)
+	defer noteReason(e, by.reason)
 	regions := slices.Compact(slices.Sorted(slices.Values(c.Regions)))
 	old, err := existingChannel(e.View, c.Image, c.Name, c.If)
 	if err != nil {
@@ -135,7 +143,7 @@ func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, e
 	}
 
 	row := *old
-	if abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByRollback) {
+	if abortRollout(e, by, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByRollback) {
 		putChannel(e, &row) // the rollout was the last release, so the channel's own version stays
 		return nil, nil
 	}
@@ -160,7 +168,7 @@ func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, e
 			}
 			return stack
 		})
-		recordChannelMove(e, &row, gallery.ChannelActionRollback, w.Version, w.Regions)
+		recordChannelMove(e, by, &row, gallery.ChannelActionRollback, w.Version, w.Regions)
 		e.AddNote("rolled back from " + w.Version.String() + inRegions(w.Regions))
 	}
 
@@ -297,12 +305,6 @@ func trimStacks(view *state.View, c *gallery.Channel) {
 		}
 		return kept
 	})
-}
-
-func recordChannelMove(e *apply.Entry, c *gallery.Channel, action gallery.ChannelAction, version gallery.Version,
-	regions []gallery.RegionName) {
-	move := gallery.ChannelMove{Action: action, Version: version, Regions: regions, Time: e.Now(), By: e.Principal}
-	c.History = append([]gallery.ChannelMove{move}, c.History[:min(len(c.History), gallery.MaxChannelHistory-1)]...)
 }
 
 func putChannel(e *apply.Entry, c *gallery.Channel) {

@@ -32,7 +32,7 @@ func channelRestore(e *apply.Entry, c *command.ChannelRestore) (*apply.None, err
 		return !sameVersions(top(old.Stack(r.Name)), top(row.Stack(r.Name)))
 	})
 	if moved {
-		abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
+		abortRollout(e, authorOf(e, ""), state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
 	}
 	if moved && len(row.Default) > 0 {
 		forgetAbort(e.Tx, c.Image, c.Name, row.Default[0].Version)
@@ -92,7 +92,7 @@ func restoreStack(e *apply.Entry, c *gallery.Channel, s command.RestoredStack, i
 			}
 			served = true
 			e.AddNote("set to " + number.String() + inRegions(regions))
-			recordChannelMove(e, c, gallery.ChannelActionSet, number, regions)
+			recordChannelMove(e, authorOf(e, ""), c, gallery.ChannelActionSet, number, regions)
 		}
 		if e.Version(ref) != nil && signedForChannel(e.View, c, number) {
 			stack = append(stack, gallery.ChannelEntry{Version: number, Index: indexes[number]})

@@ -2,6 +2,7 @@ package releases
 
 import (
 	"slices"
+	"strings"
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
@@ -20,7 +21,7 @@ func versionRevoke(e *apply.Entry, c *command.VersionRevoke) (*apply.None, error
 		e.AddNote("undo")
 		if e.Revocation(version.Ref) != nil {
 			SetRevocation(e.Tx, version.Ref, nil)
-			recordOnChannels(e, version.Ref, gallery.ChannelActionUnrevoke)
+			recordOnChannels(e, authorOf(e, ""), version.Ref, gallery.ChannelActionUnrevoke)
 		}
 		if e.Knows(feature.RecordedUndo) { // even if it is not revoked: a restore may have lost a revocation that hosts still know
 			row := gallery.Moderation{Version: version.Ref}
@@ -34,12 +35,13 @@ func versionRevoke(e *apply.Entry, c *command.VersionRevoke) (*apply.None, error
 	}
 
 	e.AddNote("reason: " + c.Reason)
+	by := authorOf(e, strings.ToValidUTF8(c.Reason[:min(len(c.Reason), gallery.MaxReleaseReason)], ""))
 	for _, r := range state.Rollouts(e.View).OfImage(c.Ref.ImageRef) {
 		if r.Version == c.Ref.Version {
-			abortRollout(e, r, gallery.RolloutByRevocation)
+			abortRollout(e, by, r, gallery.RolloutByRevocation)
 		}
 	}
-	recordOnChannels(e, version.Ref, gallery.ChannelActionRevoke)
+	recordOnChannels(e, by, version.Ref, gallery.ChannelActionRevoke)
 	SetRevocation(e.Tx, version.Ref, &gallery.Revocation{Reason: c.Reason, By: e.Principal, Time: e.Now()})
 	return nil, nil
 }
@@ -61,7 +63,7 @@ func SetRevocation(tx *state.Tx, ref gallery.VersionRef, r *gallery.Revocation) 
 }
 
 // recordOnChannels adds to the history of each channel that has the version. For a revocation, it also chooses the fallback.
-func recordOnChannels(e *apply.Entry, ref gallery.VersionRef, action gallery.ChannelAction) {
+func recordOnChannels(e *apply.Entry, by author, ref gallery.VersionRef, action gallery.ChannelAction) {
 	for _, old := range e.Channels(ref.ImageRef) {
 		regions := e.ChannelRegions(old, ref.Version)
 		if len(regions) == 0 {
@@ -75,7 +77,7 @@ func recordOnChannels(e *apply.Entry, ref gallery.VersionRef, action gallery.Cha
 			// The order is stored, so that neither a later rollout nor the deletion of the revoked version moves the channel.
 			changeStacks(&row, nil, func(stack channelStack) channelStack { return state.Rollouts(e.View).FallbackOrder(stack, ref) })
 		}
-		recordChannelMove(e, &row, action, ref.Version, regions)
+		recordChannelMove(e, by, &row, action, ref.Version, regions)
 		putChannel(e, &row)
 	}
 }

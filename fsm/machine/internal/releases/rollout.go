@@ -14,20 +14,26 @@ import (
 )
 
 func rolloutStart(e *apply.Entry, c *command.RolloutStart) (*apply.None, error) {
+	by := authorOf(e, c.Reason)
+	defer noteReason(e, by.reason)
 	e.AddNote(fmt.Sprintf("rollout of %s started", c.Version))
+	noteDisk(e, c.Of.Image, c.Version)
 	r, hosts, err := PlanRollout(e.View, c)
 	if err != nil {
 		return nil, err
 	}
 	if last := state.Rollouts(e.View).Of(r.Image, r.Channel); last.Active() {
 		e.AddNote(fmt.Sprintf("supersedes %s", last.Version))
-		stopRollout(e.Tx, *last, gallery.RolloutAborted, gallery.RolloutByMove)
+		stopRollout(e.Tx, by, *last, gallery.RolloutAborted, gallery.RolloutByMove)
+	}
+	if last := state.Rollouts(e.View).Of(r.Image, r.Channel); last != nil {
+		r.Setbacks = last.Setbacks
 	}
 	setBusy(e, r, true)
 	r.ID = e.Index()
 	r.Waves = []gallery.WaveRecord{{}}
 	r.Created = e.Now()
-	r.CreatedBy = e.Principal
+	r.CreatedBy, r.CreatedByName, r.Reason = by.id, by.name, by.reason
 	fillWave(e, r, hosts)
 	putRollout(e.Tx, r)
 	return nil, nil
@@ -170,10 +176,10 @@ func advance(e *apply.Entry, r *gallery.Rollout) (*apply.None, error) {
 		putRollout(e.Tx, r)
 		return nil, nil
 	}
-	stopRollout(e.Tx, *r, gallery.RolloutCompleted, "")
+	stopRollout(e.Tx, author{}, *r, gallery.RolloutCompleted, "")
 	starter := *e // the channel's history names who released the version
 	starter.Principal = r.CreatedBy
-	return channelSet(&starter, &command.ChannelSet{Image: r.Image, Name: r.Channel, Version: &r.Version})
+	return setChannel(&starter, starterOf(r), &command.ChannelSet{Image: r.Image, Name: r.Channel, Version: &r.Version})
 }
 
 func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, error) {
@@ -219,7 +225,12 @@ func rolloutStop(e *apply.Entry, c *command.RolloutStop) (*apply.None, error) {
 			e.Event.Operation = strings.TrimSuffix(e.Event.Operation, "write") + "halt/action"
 		}
 		setBusy(e, r, false)
-		stopRollout(e.Tx, *r, c.State, c.Cause)
+		var by author
+		if c.Cause == gallery.RolloutByRequest {
+			by = authorOf(e, c.Reason)
+		}
+		noteReason(e, by.reason)
+		stopRollout(e.Tx, by, *r, c.State, c.Cause)
 	}
 	return nil, err
 }
@@ -262,7 +273,7 @@ func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error
 
 // stopRollout stores a rollout in a state other than running. A soak starts again after that, since nobody has counted
 // failures meanwhile.
-func stopRollout(tx *state.Tx, r gallery.Rollout, to gallery.RolloutState, cause gallery.RolloutCause) {
+func stopRollout(tx *state.Tx, by author, r gallery.Rollout, to gallery.RolloutState, cause gallery.RolloutCause) {
 	r.State = to
 	r.Cause = cause
 	r.SoakEnd = time.Time{}
@@ -273,6 +284,7 @@ func stopRollout(tx *state.Tx, r gallery.Rollout, to gallery.RolloutState, cause
 	if to == gallery.RolloutAborted {
 		r.Aborted = withAbort(&r)
 	}
+	recordSetback(tx, by, &r)
 	if !r.Active() {
 		dropMembers(tx, &r)
 	}
@@ -323,10 +335,10 @@ func dropMembers(tx *state.Tx, r *gallery.Rollout) {
 }
 
 // abortRollout ends a rollout that another command overrides, and reports whether it was active. r may be nil.
-func abortRollout(e *apply.Entry, r *gallery.Rollout, cause gallery.RolloutCause) bool {
+func abortRollout(e *apply.Entry, by author, r *gallery.Rollout, cause gallery.RolloutCause) bool {
 	if r.Active() {
 		e.AddNote(fmt.Sprintf("rollout of %s on %s aborted", r.Version, r.Channel))
-		stopRollout(e.Tx, *r, gallery.RolloutAborted, cause)
+		stopRollout(e.Tx, by, *r, gallery.RolloutAborted, cause)
 	}
 	return r.Active()
 }
@@ -335,7 +347,7 @@ func abortRollout(e *apply.Entry, r *gallery.Rollout, cause gallery.RolloutCause
 func DropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
 	for _, r := range state.Rollouts(tx.View).OfImage(ref.ImageRef) {
 		if r.Active() && r.Version == ref.Version {
-			stopRollout(tx, *r, gallery.RolloutAborted, gallery.RolloutByDeletion)
+			stopRollout(tx, author{}, *r, gallery.RolloutAborted, gallery.RolloutByDeletion)
 		}
 		if tx.DeletedVersion(ref) == nil {
 			forgetAbort(tx, r.Image, r.Channel, ref.Version)
@@ -359,7 +371,7 @@ func forgetAbort(tx *state.Tx, image gallery.ImageRef, channel gallery.ChannelNa
 func PauseRollouts(tx *state.Tx) {
 	for _, r := range state.Rollouts(tx.View).All() {
 		if r.State == gallery.RolloutRunning {
-			stopRollout(tx, *r, gallery.RolloutPaused, gallery.RolloutByRecovery)
+			stopRollout(tx, author{}, *r, gallery.RolloutPaused, gallery.RolloutByRecovery)
 		}
 	}
 }
