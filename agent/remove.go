@@ -107,8 +107,12 @@ func (w *worker) withdrawObject(ctx context.Context, h held) error {
 		return err
 	}
 	if state == driver.Partial {
-		if err := w.remove(ctx, h); !errors.Is(err, driver.ErrInUse) {
-			return err
+		if err = w.remove(ctx, h); err == nil {
+			return nil
+		}
+		// A partial object may still be usable, so it is blocked whatever has stopped its removal. tidy tries that again.
+		if !errors.Is(err, driver.ErrInUse) {
+			w.log.Warn("blocking a revoked version that could not be removed", "error", err)
 		}
 	}
 	if err := w.Driver.Withdraw(ctx, h.Object); err != nil {

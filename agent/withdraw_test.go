@@ -101,3 +101,16 @@ func TestDamagedObjectInUseIsReplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestRevokedObjectIsBlockedIfItsRemovalFails(t *testing.T) {
+	test(t, func(h *host) {
+		h.install("1.0.0", "2.0.0")
+		h.objects["i-1.0.0"].partial = true
+		h.on("remove i-1.0.0", fail(errBroken))
+		h.revoke("1.0.0", "")
+		h.onceFails("broken")
+		if !h.objects["i-1.0.0"].blocked {
+			t.Errorf("the revoked version is not blocked: %q", h.calls)
+		}
+	})
+}

@@ -401,6 +401,24 @@ func TestRemove(t *testing.T) {
 	}
 }
 
+func TestTemplateWithAJobStaysUsableAndCanBeWithdrawn(t *testing.T) {
+	for refusal, addJob := range map[string]func(*fakepve.Guest){
+		"replication job": func(g *fakepve.Guest) { g.Replicated = true },
+		"HA resources":    func(g *fakepve.Guest) { g.HA = true },
+	} {
+		f, ctx := newFixture(t, Config{Storage: "tank"}), t.Context()
+		o := f.install(f.release("1.0.0"))
+		f.edit(func(s *fakepve.State) { addJob(s.Guests[vmid(o)]) })
+		err := f.Remove(ctx, o)
+		if f.wantError(err, refusal); !errors.Is(err, driver.ErrInUse) {
+			t.Errorf("%v is not ErrInUse", err)
+		}
+		f.wantState(o, driver.Installed)
+		f.must(f.Withdraw(ctx, o))
+		f.wantConfig(o, map[string]string{"name": "debian-13-stable-1.0.0", "lock": "rollback"})
+	}
+}
+
 func TestRemoveReportsADiskThatStays(t *testing.T) {
 	f := newFixture(t, Config{Storage: "thin", MinVMID: 100, MaxVMID: 100})
 	o := f.install(f.release("1.0.0"))

@@ -83,9 +83,13 @@ func (t *templates) freeUnreferenced(ctx context.Context, v *vm, own []string) e
 	return nil
 }
 
+// inUseRefusals are the errors with which qm destroy refuses a template before it has deleted anything. --purge would
+// override the last two, but it also deletes the administrator's jobs.
+var inUseRefusals = []string{"still in use by linked clone", "There is a replication job", "used in HA resources"}
+
 func (t *templates) destroy(ctx context.Context, o driver.Object, v *vm) error {
 	if err := t.change(ctx, v, "destroy"); err != nil {
-		if strings.Contains(err.Error(), "still in use by linked clone") {
+		if slices.ContainsFunc(inUseRefusals, func(text string) bool { return strings.Contains(err.Error(), text) }) {
 			return fmt.Errorf("%w: %w", driver.ErrInUse, err)
 		}
 		return err

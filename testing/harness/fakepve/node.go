@@ -51,6 +51,8 @@ type Guest struct {
 	Node, Type string
 	Config     map[string]string
 	NoStats    bool // the cluster's listing lacks its name, as for a new guest or one on a node that is down
+	Replicated bool // it has a replication job
+	HA         bool // it is an HA resource
 }
 
 // Volume is a disk image.

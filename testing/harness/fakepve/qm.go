@@ -229,6 +229,12 @@ func (s *State) destroy(c command, vmid string, g *Guest) error {
 	if g.Config["protection"] == "1" {
 		return fmt.Errorf("can't remove VM %s - protection mode enabled", vmid)
 	}
+	if g.HA {
+		return fmt.Errorf("unable to remove VM %s - used in HA resources and purge parameter not set", vmid)
+	}
+	if g.Replicated {
+		return errors.New("There is a replication job '" + vmid + "-0' for guest '" + vmid + "'")
+	}
 	for _, drive := range g.drives() {
 		if id := g.Volume(drive); s.hasClone(id) {
 			return fmt.Errorf("base volume '%s' is still in use by linked cloned", id)
