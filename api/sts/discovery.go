@@ -44,7 +44,7 @@ func (h *handler) discovery(w http.ResponseWriter, r *http.Request, prefix []str
 		Token:         root + "/oauth2" + v2 + "/token",
 		Keys:          root + "/discovery" + v2 + "/keys",
 		Auth:          []string{"client_secret_post", "client_secret_basic", "private_key_jwt"},
-		AuthAlgs:      []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"},
+		AuthAlgs:      []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"},
 		Grants:        []string{GrantClient, GrantExchange},
 		Responses:     []string{"token"},
 		Subjects:      []string{"public"},

@@ -26,7 +26,7 @@ const Skew = 2 * time.Minute
 var (
 	ownAlgorithms     = []jose.SignatureAlgorithm{jose.RS256}
 	outsideAlgorithms = []jose.SignatureAlgorithm{
-		jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.EdDSA,
+		jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 	}
 )
 
@@ -53,7 +53,8 @@ type claims struct {
 }
 
 // open checks a token's form and signature and returns its payload. A header that supplies its own key is refused
-// rather than ignored, because the sender expects that key to be used.
+// rather than ignored, because the sender expects that key to be used. A certificate chain (x5c) is ignored, since
+// issuers add it beside the key id.
 func open(token string, algs []jose.SignatureAlgorithm, keys keysOf) ([]byte, error) {
 	if len(token) > maxToken {
 		return nil, refused("longer than %d bytes", maxToken)
@@ -62,6 +63,9 @@ func open(token string, algs []jose.SignatureAlgorithm, keys keysOf) ([]byte, er
 		return nil, refused("a JWT must have three parts")
 	}
 	jws, err := jose.ParseSignedCompact(token, algs)
+	if unexpected, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
+		return nil, refused("not signed with a supported algorithm, but with %.16q", unexpected.Got)
+	}
 	if err != nil {
 		return nil, refused("not signed with a supported algorithm")
 	}
@@ -101,7 +105,7 @@ func header(h jose.Header) error {
 	if h.JSONWebKey != nil {
 		return refused("its header carries a key")
 	}
-	for _, name := range []jose.HeaderKey{"jku", "x5u", "x5c", "jwk"} {
+	for _, name := range []jose.HeaderKey{"jku", "x5u", "jwk"} {
 		if _, ok := h.ExtraHeaders[name]; ok {
 			return refused("its header carries %s", name)
 		}

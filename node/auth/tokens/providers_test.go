@@ -1,9 +1,16 @@
 package tokens
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"testing"
+
+	"github.com/go-jose/go-jose/v4"
 
 	"loggia/api/sts"
 	"loggia/gallery"
@@ -43,5 +50,27 @@ func TestTwoHundredGroups(t *testing.T) {
 	got, err := r.exchanged(t, p.token(t, func(claims map[string]any) { claims["groups"] = groups }))
 	if err != nil || len(got.Groups) != 200 {
 		t.Errorf("got %d groups, %v", len(got.Groups), err)
+	}
+}
+
+func TestIssuerWithAP521Key(t *testing.T) {
+	r, p := exchangeRig(t)
+	key, err := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.keys = func(w http.ResponseWriter) {
+		_ = json.NewEncoder(w).Encode(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: p.kid, Use: "sig"}}})
+	}
+	if _, err := r.exchanged(t, signed(t, jose.ES512, jose.JSONWebKey{Key: key, KeyID: p.kid}, nil, p.claims())); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOnlyGoogleMayOmitItsScheme(t *testing.T) {
+	for host, want := range map[string]bool{"accounts.google.com": true, "login.example.org": false} {
+		if got := namesIssuer(host, &gallery.Issuer{URL: "https://" + host}); got != want {
+			t.Errorf("%s: got %v", host, got)
+		}
 	}
 }
