@@ -81,7 +81,7 @@ func TestDefragmentationCanBeTurnedOff(t *testing.T) {
 }
 
 // The store has a quota that it does not report.
-func TestFullStoreIsNotFilledAgain(t *testing.T) {
+func TestRefusedDefragmentationIsTriedAgainByTheNextRun(t *testing.T) {
 	r := aged(t)
 	r.Faults.Add(faults.Rule{Op: faults.Put, Prefix: r.Repo.Keys.Prefix() + "p/", Err: blobstore.ErrFull})
 	for range 2 {
@@ -89,12 +89,10 @@ func TestFullStoreIsNotFilledAgain(t *testing.T) {
 		if last.State != gallery.CollectionDone || last.Defragmented > 0 || last.Obstacle != gallery.DefragmentNoSpace {
 			t.Fatalf("%+v", last)
 		}
-		r.Faults.Heal()
 	}
-	r.wantSkip()
-	r.Now = r.Now.Add(fullStorePause)
+	r.Faults.Heal()
 	if last := r.run(); last.Defragmented == 0 {
-		t.Errorf("after the pause: %+v", last)
+		t.Errorf("with space: %+v", last)
 	}
 	r.check()
 }

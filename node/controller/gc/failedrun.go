@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"sync"
-	"time"
 
 	"loggia/blobstore"
 	"loggia/gallery"
@@ -14,29 +13,6 @@ import (
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 )
-
-// How long a node does not defragment after a run that wrote packs has failed.
-const (
-	// fullStorePause follows a refused write, whatever the error. The store may have a limit that it does not report, so
-	// each attempt would fill it again.
-	fullStorePause = 7 * 24 * time.Hour
-	failedRunPause = 24 * time.Hour
-)
-
-// setback describes the recent runs in a store that have failed after they began to write packs.
-type setback struct {
-	until    time.Time
-	obstacle gallery.DefragmentObstacle
-	refusals int // how many of them have failed at a write
-}
-
-// setback returns the zero value once the pause is over.
-func (j *job) setback() setback {
-	if s := j.setbacks[j.key.Store]; j.o.Clock.Now().Before(s.until) {
-		return s
-	}
-	return setback{}
-}
 
 // runWrites records what one run writes to its store.
 type runWrites struct {
@@ -78,7 +54,7 @@ func (w *runWrites) Put(ctx context.Context, key string, data []byte) error {
 	return err
 }
 
-// attempt performs a run, up to committing its deletion list. If that fails, it backs off and deletes what it has written.
+// attempt performs a run, up to committing its deletion list. If that fails, it deletes what it has written.
 func (j *job) attempt(ctx context.Context, report *gallery.Collection, m mode) (collect.Report, bool, error) {
 	j.writes = &runWrites{Store: j.repo.Store, job: ctx, scheme: j.repo.Keys}
 	counted, condemned, err := j.condemn(ctx, report, m)
@@ -86,23 +62,12 @@ func (j *job) attempt(ctx context.Context, report *gallery.Collection, m mode) (
 		return counted, condemned, err
 	}
 
-	j.backOff(j.writes.refused || errors.Is(err, blobstore.ErrFull))
 	if !j.writes.proposed && !errors.Is(err, collect.ErrForeign) {
 		if err := j.discard(ctx); err != nil {
 			j.log.Warn("leaving the packs of a failed run to the next garbage collection", "error", err)
 		}
 	}
 	return counted, condemned, err
-}
-
-func (j *job) backOff(refused bool) {
-	s := j.setback()
-	if refused {
-		s = setback{j.o.Clock.Now().Add(fullStorePause), gallery.DefragmentNoSpace, s.refusals + 1}
-	} else if s.refusals == 0 {
-		s = setback{until: j.o.Clock.Now().Add(failedRunPause), obstacle: gallery.DefragmentPostponed}
-	}
-	j.setbacks[j.key.Store] = s
 }
 
 // discard deletes the objects of a failed run. They need no grace period, because only the holder of the lease can index

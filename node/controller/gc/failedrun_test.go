@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-func TestFailedRunRemovesItsPacksAndBacksOff(t *testing.T) {
+func TestFailedRunRemovesItsPacksAndIsRepeated(t *testing.T) {
 	for name, fault := range map[string]faults.Rule{
 		"a full store":      {Op: faults.Put, Contains: "/i/", Err: blobstore.ErrFull},
 		"an internal error": {Op: faults.Put, Contains: "/g/", Err: blobstore.ErrUnavailable},
@@ -27,15 +27,18 @@ func TestFailedRunRemovesItsPacksAndBacksOff(t *testing.T) {
 			fault.Count = 1
 			r.Faults.Add(fault)
 			r.step()
-			for range 3 {
-				if added := r.packs(before...); len(added) > 0 {
-					t.Fatalf("the store has %q after %+v", added, r.Row().Last)
-				}
-				r.run()
+			if added := r.packs(before...); len(added) > 0 {
+				t.Fatalf("the store has %q after %+v", added, r.Row().Last)
 			}
-			r.Now = r.Now.Add(fullStorePause)
-			if last := r.run(); last.Defragmented == 0 {
-				t.Errorf("after the pause: %+v", last)
+			if r.Row().Condemned != nil {
+				r.step()
+			}
+			last := r.run()
+			if last.Obstacle == gallery.DefragmentPostponed { // a run that follows a stopped one only deletes
+				last = r.run()
+			}
+			if last.Defragmented == 0 {
+				t.Errorf("after the fault: %+v", last)
 			}
 			r.check()
 		})

@@ -49,11 +49,10 @@ func (j *job) requestSweep(ctx context.Context, c *gallery.Condemnation) error {
 	return err
 }
 
-// keepsForOutage reports whether the repository keeps a removed replica whose remaining replicas are only unreachable.
+// keepsForOutage reports whether the repository keeps a removed replica whose remaining replicas are unread, but not damaged.
 func (j *job) keepsForOutage() bool {
 	v := j.o.State.View()
 	return slices.ContainsFunc(v.Tombstones(j.key), func(t *gallery.Tombstone) bool {
-		return t.Kept && state.Custody(v).Witness(t.Disk) == nil &&
-			!slices.ContainsFunc(v.ReplicasOfDisk(t.Disk), (*gallery.Replica).Damaged)
+		return t.Kept && !v.HasReplica(t.Disk, state.Damaged|state.Remains)
 	})
 }
