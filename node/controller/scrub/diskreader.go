@@ -1,9 +1,9 @@
 package scrub
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
-	"slices"
 	"sync"
 
 	"loggia/gallery"
@@ -30,19 +30,35 @@ type diskReader struct {
 	key    gallery.RepositoryKey
 	repo   *repository.Repository // rate-limited
 	view   *repository.View
-	intact *idset.Set // see readBacks
-	since  uint64     // reads that began before this log index do not count
+	intact *idset.Set   // see readBacks
+	since  uint64       // reads that began before this log index do not count
+	maxBad int          // it stops after finding this many packs at fault
+	yield  func() error // called before each batch; an error stops the read; may be nil
+	// skipTrees makes it record the tree nodes of a whole disk in intact, and skip those, since versions share most of them.
+	// It is valid only while no pack can leave the repository.
+	skipTrees bool
 
 	previous index.Location                   // the last one that add was given
 	unread   map[digest.Digest]index.Location // the next batch, by partKey
-	bad      []digest.Digest                  // packs at fault
+	bad      map[index.Pack]error             // packs at fault
 	damage   error                            // what is wrong with the last of them
 }
 
 func (r *diskReader) read(ctx context.Context, disk *gallery.Disk) error {
+	r.unread, r.bad = map[digest.Digest]index.Location{}, map[index.Pack]error{}
 	// It is safe for the walk to take tree nodes from a cache, because add also verifies their frames in the store.
 	walk := repository.Walk{Holder: r.view}
 	walk.Found = func(_ chunk.ID, loc index.Location) error { return r.add(ctx, loc) }
+	var entered []chunk.ID
+	if r.skipTrees {
+		walk.Skip = func(node chunk.ID) (bool, error) {
+			_, known, err := r.intact.Get(node)
+			if !known {
+				entered = append(entered, node)
+			}
+			return known, err
+		}
+	}
 	gaps, err := walk.Run(ctx, disk.Root, disk.Table)
 	if err == nil {
 		err = gaps.First
@@ -53,10 +69,15 @@ func (r *diskReader) read(ctx context.Context, disk *gallery.Disk) error {
 		}
 		return err
 	}
-	if err := r.flush(ctx); err != nil {
-		return err
+	if err := r.flush(ctx); err != nil || r.damage != nil {
+		return cmp.Or(err, r.damage)
 	}
-	return r.damage
+	for _, node := range entered {
+		if err := r.intact.Add(node, 0); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // add puts a frame into the batch unless it has been read, and reads the batch if it is full.
@@ -78,6 +99,11 @@ func (r *diskReader) add(ctx context.Context, loc index.Location) error {
 
 // flush reads the batch. It continues after a corrupt or missing pack, so that one repair covers them all.
 func (r *diskReader) flush(ctx context.Context) error {
+	if r.yield != nil {
+		if err := r.yield(); err != nil {
+			return err
+		}
+	}
 	byPack := map[index.Pack][]index.Location{}
 	for _, loc := range r.unread {
 		byPack[loc.In()] = append(byPack[loc.In()], loc)
@@ -103,7 +129,7 @@ func (r *diskReader) flush(ctx context.Context) error {
 				return
 			}
 			r.blame(p, err)
-			if !repository.Unreadable(err) || len(r.bad) == gallery.MaxDamaged {
+			if !repository.Unreadable(err) || len(r.bad) >= r.maxBad {
 				stop(err)
 			}
 		})
@@ -141,9 +167,7 @@ func (r *diskReader) verify(ctx context.Context, p index.Pack, frames []index.Lo
 
 func (r *diskReader) blame(p index.Pack, err error) {
 	r.damage = err
-	if !slices.Contains(r.bad, p.ID) {
-		r.bad = append(r.bad, p.ID)
-	}
+	r.bad[p] = err
 }
 
 func (r *diskReader) wasRead(key digest.Digest) (bool, error) {

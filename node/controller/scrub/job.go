@@ -78,7 +78,7 @@ func (j *job) runOnDemand(ctx context.Context, withRepair bool) (err error) {
 		if err := gc.ReportDamage(ctx, j.o.State, j.o.Reports, j.key, claim, j.damaged()); err != nil {
 			return err
 		}
-		if err := j.repair(ctx, claim); err != nil {
+		if err := j.cure(ctx, claim, true); err != nil {
 			return err
 		}
 
@@ -91,7 +91,7 @@ func (j *job) runOnDemand(ctx context.Context, withRepair bool) (err error) {
 				return err
 			}
 		}
-		return j.clearRepaired(ctx, claim)
+		return nil
 	})
 }
 

@@ -180,9 +180,8 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	t.cancel = cancel
 	suspects, partial := t.o.State.View().Repository(k).Suspects()
 	t.part = &scrub.Part{From: t.from, To: t.to, Again: suspects, Reached: func(at uint64) error { return t.advance(inner, at) }}
-	resupplied := t.resupplied(t.before.More && t.before.Repaired > 0) // see markAndRepair
-	for _, h := range t.flagged() {
-		if partial || resupplied[h.Disk.ID] { // the state may not list all of the damage
+	if partial { // the state may not list all of the damage
+		for _, h := range t.flagged() {
 			t.part.Full = append(t.part.Full, collect.Disk{Name: h.Replica.Key.String(), Root: h.Disk.Root, Table: h.Disk.Table})
 		}
 	}
@@ -219,17 +218,7 @@ func (t *pass) markAndRepair(ctx context.Context) error {
 	if err := t.markAffected(ctx, t.claim); err != nil {
 		return err
 	}
-	if t.o.Repair {
-		if err := t.repair(ctx, t.claim); err != nil {
-			return err
-		}
-	}
-	treesRestored := t.counts.Unindexed > 0 && t.repaired > 0
-	if treesRestored && len(t.resupplied(treesRestored)) > 0 { // the next pass reads the packs below them
-		t.more = true
-		t.incomplete = true
-	}
-	return t.clearRepaired(ctx, t.claim)
+	return t.cure(ctx, t.claim, t.o.Repair)
 }
 
 func discardEvent(v1.CheckEvent) error { return nil }

@@ -13,7 +13,6 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
 	"loggia/transfer/idset"
-	"loggia/transfer/index"
 	"loggia/transfer/repository"
 )
 
@@ -118,8 +117,13 @@ func (b *readBacks) read(ctx context.Context, repo *repository.Repository, row *
 		view:   view.View,
 		intact: b.intact,
 		since:  since,
-		unread: map[digest.Digest]index.Location{},
+		maxBad: gallery.MaxDamaged,
 	}
 	err = r.read(ctx, disk)
-	return r.bad, err
+	var bad []digest.Digest
+	for p := range r.bad {
+		bad = append(bad, p.ID)
+	}
+	slices.SortFunc(bad, digest.Digest.Compare)
+	return bad[:min(len(bad), gallery.MaxDamaged)], err
 }

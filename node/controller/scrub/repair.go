@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	v1 "loggia/api/v1"
 	"loggia/blobstore/reserve"
 	"loggia/node/controller/gc"
 	"loggia/node/data/repair"
@@ -33,33 +32,15 @@ func (j *job) repairer(claim uint64) *repair.Repairer {
 	}, j.damage)
 }
 
-// repair repairs what the scrub has found, and announces the replicas that are whole again. It needs the repository's
-// lease.
-func (j *job) repair(ctx context.Context, claim uint64) (err error) {
-	if !j.broken {
-		return nil
-	}
-	if j.repo, err = j.repository(j.key, j.o.Requested); err != nil {
-		return err
-	}
+// repair repairs what the scrub has found. It needs the repository's lease.
+func (j *job) repair(ctx context.Context, claim uint64) error {
 	if err := gc.Identity(ctx, j.o.State.View(), j.key.Store, j.repo.Store); err != nil {
 		return err
 	}
-	before := j.damage.Affected
 	if err := j.repairer(claim).Repair(ctx); err != nil {
 		return err
 	}
 	j.others = nil
-	for _, h := range before {
-		if h.Replica == nil || j.damage.Affects(h.Replica.Key) {
-			continue
-		}
-		j.repaired++
-		j.o.Log.Warn("repaired a replica", "replica", h.Replica.Key)
-		if err := j.emit(v1.CheckEvent{Type: "repaired", Message: h.Replica.Key.String() + " was repaired"}); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

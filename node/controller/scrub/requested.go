@@ -5,10 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
-	"loggia/api/azure/armid"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
@@ -31,45 +29,6 @@ func (j *job) queueRepair(ctx context.Context) error {
 		return nil
 	}
 	return stores.RequestRepair(ctx, j.o.Reports, j.key, j.damaged())
-}
-
-// resupplied returns the damaged disks whose content has been uploaded again. A repair reads them in full, so that they
-// have no unknown damage left when the publisher is told that they are cured. With treesRestored, an open upload for a
-// disk's version counts too, because the trees may have come from its packs.
-func (j *job) resupplied(treesRestored bool) map[gallery.DiskID]bool {
-	v := j.o.State.View()
-	flagged := j.flagged()
-	disks := map[gallery.DiskID]bool{}
-	if len(flagged) == 0 {
-		return disks
-	}
-	uploaded := map[digest.Digest][]*gallery.Disk{}
-	for _, u := range v.Uploads() {
-		if d := v.Disk(u.Disk); d != nil && d.Domain == j.key.Domain {
-			uploaded[d.Root] = append(uploaded[d.Root], d)
-		}
-		if treesRestored && u.State == gallery.UploadOpen && u.Repository() == j.key {
-			for _, h := range flagged {
-				if h.Disk.Size == u.Size && slices.ContainsFunc(v.VersionsOfDisk(h.Disk.ID), targetOf(u)) {
-					disks[h.Disk.ID] = true
-				}
-			}
-		}
-	}
-	for _, h := range flagged {
-		if slices.ContainsFunc(uploaded[h.Disk.Root], func(d *gallery.Disk) bool { return d.Created.After(h.Disk.Created) }) {
-			disks[h.Disk.ID] = true
-		}
-	}
-	return disks
-}
-
-// targetOf returns a test of whether an upload's target has the names of a version.
-func targetOf(u *gallery.Upload) func(*gallery.ImageVersion) bool {
-	id, _ := armid.ParseID(u.Target) // an upload need not have a target
-	return func(v *gallery.ImageVersion) bool {
-		return slices.EqualFunc(id.Names(), []string{string(v.Ref.Gallery), string(v.Ref.Image), v.Ref.Version.String()}, strings.EqualFold)
-	}
 }
 
 // repairDue returns when a repository with damage is scrubbed next.

@@ -20,7 +20,7 @@ const (
 	// fallbackPause is how long the node stops requesting a disk from other regions after they failed to supply it.
 	// Without the pause, each unreachable region would delay every error response by fallbackStall.
 	fallbackPause = 10 * time.Second
-	// indexTimeout is how long a read that no other node can serve waits while this one loads an index.
+	// indexTimeout is how long a read that no other node can serve waits while this one loads or repairs an index.
 	indexTimeout = 20 * time.Second
 )
 

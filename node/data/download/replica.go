@@ -24,6 +24,8 @@ type replica struct {
 	disk   *gallery.Disk
 	row    *gallery.Replica
 	view   *stores.Lease // nil if the index is unreadable
+	// segments are those of the view. A repair changes them.
+	segments []gallery.Segment
 
 	// storeDown means that view is nil because the store is unavailable, and not because anything is known to be damaged.
 	storeDown bool
@@ -49,7 +51,7 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *galle
 	} else if err != nil {
 		return nil, err
 	}
-	return &replica{reader: r, disk: disk, row: row, view: view}, nil
+	return &replica{reader: r, disk: disk, row: row, view: view, segments: repo.Segments}, nil
 }
 
 // openComplete opens a complete replica with a readable index. It skips the stores that are down, unless tryDown is set.
@@ -94,7 +96,15 @@ func (r *Reader) noReplica(disk *gallery.Disk) error {
 }
 
 // Node implements manifest.Getter.
-func (c *replica) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+func (c *replica) Node(ctx context.Context, id chunk.ID) (node []byte, err error) {
+	waitErr := c.untilRepaired(ctx, func(c *replica) bool {
+		node, err = c.readNode(ctx, id)
+		return repository.Unreadable(err)
+	})
+	return node, cmp.Or(waitErr, err)
+}
+
+func (c *replica) readNode(ctx context.Context, id chunk.ID) ([]byte, error) {
 	cause := errNoIndex
 	if c.view != nil {
 		var node []byte
@@ -132,6 +142,19 @@ type frameRead struct {
 
 // sendFrames writes frames with the wanted chunks, and the ids of those that no replica can supply.
 func (c *replica) sendFrames(ctx context.Context, q frameRead, o serve.Options, w serve.FrameWriter) (err error) {
+	waitErr := c.untilRepaired(ctx, func(c *replica) bool {
+		q.want, err = c.sendIntactFrames(ctx, q, o, w)
+		return err == nil && len(q.want) > 0
+	})
+	if err = cmp.Or(waitErr, err); err != nil || len(q.want) == 0 {
+		return err
+	}
+	return w.Missing(q.want)
+}
+
+// sendIntactFrames writes frames with the wanted chunks, and returns those that no replica can supply.
+func (c *replica) sendIntactFrames(ctx context.Context, q frameRead, o serve.Options,
+	w serve.FrameWriter) (missing []chunk.ID, err error) {
 	want := q.want
 	var ahead []chunk.ID
 	if c.view != nil {
@@ -140,7 +163,7 @@ func (c *replica) sendFrames(ctx context.Context, q frameRead, o serve.Options, 
 			from = cachedView{View: c.view.View, reader: c.reader, row: c.row, held: q.held}
 		}
 		if want, err = serve.Frames(ctx, from, want, o, framesOnly{w}); err != nil || len(want) == 0 {
-			return err
+			return nil, err
 		}
 	} else if q.ahead != nil {
 		ahead = q.ahead()
@@ -153,7 +176,6 @@ func (c *replica) sendFrames(ctx context.Context, q frameRead, o serve.Options, 
 	// Small groups reach the client early on a slow link. Without a cache to prefetch into, each costs a round trip.
 	group := max(2*batchChunks, firstPrefetch-c.reader.remote.mostPrefetch)
 	all := slices.Concat(want, ahead)
-	var missing []chunk.ID
 	out := &recordingWriter{next: w}
 	for at := 0; at < len(want); at += group {
 		end := min(len(want), at+group)
@@ -164,7 +186,7 @@ func (c *replica) sendFrames(ctx context.Context, q frameRead, o serve.Options, 
 		}
 		remote, err := c.loadRemote(ctx, ids, all[end:])
 		if err != nil {
-			return err
+			return nil, err
 		}
 		// Send the last frame whole if the rest of it is wanted next.
 		for next := end; next < min(len(all), end+group) && remote.has(all[next]); next++ {
@@ -172,14 +194,11 @@ func (c *replica) sendFrames(ctx context.Context, q frameRead, o serve.Options, 
 		}
 		lost, err := serve.Frames(ctx, remote, ids, o, framesOnly{out})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		missing = append(missing, lost...)
 	}
-	if len(missing) == 0 {
-		return nil
-	}
-	return w.Missing(missing)
+	return missing, nil
 }
 
 // framesOnly is a serve.FrameWriter that passes frames on, but drops the list of missing chunks.
