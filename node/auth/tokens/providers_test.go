@@ -55,6 +55,7 @@ func TestTwoHundredGroups(t *testing.T) {
 
 func TestIssuerWithAP521Key(t *testing.T) {
 	r, p := exchangeRig(t)
+	r.o.Reports = &leaderless{}
 	key, err := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
