@@ -24,7 +24,7 @@ func TestPackVMDK(t *testing.T) {
 		}
 		var packed bytes.Buffer
 		want, path, back := make([]byte, src.Size()), filepath.Join(dir, "vmdk"), filepath.Join(dir, "back")
-		err = errors.Join(readFull(src, want, 0), PackVMDK(t.Context(), &packed, disk, 2), os.WriteFile(path, packed.Bytes(), 0o600))
+		err = errors.Join(readFull(src, want, 0), PackVMDK(t.Context(), &packed, disk, standardDeflate{}, 2), os.WriteFile(path, packed.Bytes(), 0o600))
 		if err != nil {
 			t.Fatal(err)
 		}

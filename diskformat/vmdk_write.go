@@ -44,14 +44,9 @@ ddb.geometry.heads = "255"
 ddb.geometry.sectors = "63"
 `
 
-// PackVMDK writes a disk as a stream-optimized VMDK, the form that OVAs contain. Grains of zeros are
-// left out. Each worker uses about 5 MiB. The format limits the compressed file to 2 TiB.
-func PackVMDK(ctx context.Context, w io.Writer, disk Disk, workers int) error {
-	return PackVMDKWith(ctx, w, disk, standardDeflate{}, workers)
-}
-
-// PackVMDKWith is PackVMDK with another compressor. The output does not depend on the number of workers.
-func PackVMDKWith(ctx context.Context, w io.Writer, disk Disk, deflate Deflate, workers int) error {
+// PackVMDK writes a disk as a stream-optimized VMDK, the form that OVAs contain. Grains of zeros are left out. The
+// format limits the compressed file to 2 TiB. Each worker uses about 5 MiB, and their number does not change the output.
+func PackVMDK(ctx context.Context, w io.Writer, disk Disk, deflate Deflate, workers int) error {
 	if err := checkSize("vmdk: size", disk.Size(), Options{MaxSize: DefaultMaxSize}); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ func TestVMDKContentIDFollowsTheContent(t *testing.T) {
 			t.Fatal(err)
 		}
 		var packed bytes.Buffer
-		if err := PackVMDK(t.Context(), &packed, disk, workers); err != nil {
+		if err := PackVMDK(t.Context(), &packed, disk, standardDeflate{}, workers); err != nil {
 			t.Fatal(err)
 		}
 		return string(regexp.MustCompile(`\nCID=[0-9a-f]{8}\n`).Find(packed.Bytes()))

@@ -118,7 +118,7 @@ func TestImporting(t *testing.T) {
 	}
 	v.Publishing.TargetRegions = []TargetRegion{{Region: "a"}}
 	status := v.Status(nil)
-	if got := v.Aggregated(status); got != AggregatedInProgress || status[0].State != ReplicaUnknown || InLatest(&v, status, "a") {
+	if got := v.Aggregated(status); got != AggregatedInProgress || status[0].State != ReplicaUnknown || status[0].Present {
 		t.Errorf("got %s, %+v", got, status)
 	}
 	if got := v.Provisioning(status, nil); got != ProvisioningCreating {

@@ -9,9 +9,8 @@ import (
 
 // Precondition makes a write depend on the resource's state.
 type Precondition struct {
-	IfMatch  string // etag that the resource must have
-	OnlyNew  bool   // the resource must not exist
-	Strength string // the consistency of reads: strong, default or stale
+	IfMatch string // etag that the resource must have
+	OnlyNew bool   // the resource must not exist
 }
 
 func (p Precondition) header() map[string]string {

@@ -23,9 +23,6 @@ const browserTime = 10 * time.Minute
 // Browser logs in with a browser on this machine. It uses the authorization code flow with PKCE (RFC 7636), and
 // receives one redirect on a loopback port (RFC 8252, section 7.3).
 func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error) {
-	if show == nil {
-		show = printPrompt
-	}
 	if s.conf.Endpoint.AuthURL == "" {
 		return "", errors.New("the OIDC provider does not support browser login; use --device")
 	}

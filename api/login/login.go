@@ -12,7 +12,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -208,20 +207,9 @@ type Prompt struct {
 	Code string
 }
 
-// printPrompt stands in for a nil callback, since no login ends unless the user sees its prompt.
-func printPrompt(p Prompt) {
-	fmt.Fprintf(os.Stderr, "To log in, open %q\n", p.URL)
-	if p.Code != "" {
-		fmt.Fprintln(os.Stderr, "and enter the code", p.Code)
-	}
-}
-
 // Device logs in with a code that the user enters on any device (RFC 8628). It calls show once, and then waits until
 // the user approves or denies the login, or the code expires.
 func (s *Session) Device(ctx context.Context, show func(Prompt)) (string, error) {
-	if show == nil {
-		show = printPrompt
-	}
 	if s.conf.Endpoint.DeviceAuthURL == "" {
 		return "", errors.New("the OIDC provider does not support device login; use --browser")
 	}

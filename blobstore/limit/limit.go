@@ -80,11 +80,6 @@ func (l *Limiter) SetRates(upload, download int64) {
 	l.download.set(download)
 }
 
-// Rates returns the current limits in bytes per second.
-func (l *Limiter) Rates() (upload, download int64) {
-	return l.upload.rate.Load(), l.download.rate.Load()
-}
-
 // InFlight returns the number of open requests.
 func (l *Limiter) InFlight() int {
 	r, _ := l.reads.state()

@@ -115,9 +115,6 @@ func TestRates(t *testing.T) {
 			time.AfterFunc(5*time.Second, func() { l.SetRates(5<<20, 0) })
 			put()
 		}), 6*time.Second)
-		if up, down := l.Rates(); up != 5<<20 || down != 0 {
-			t.Errorf("rates %d, %d", up, down)
-		}
 		if d := took(get); d != 0 {
 			t.Errorf("unlimited get took %v", d)
 		}

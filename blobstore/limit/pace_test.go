@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"loggia/blobstore"
+	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
+	"loggia/blobstore/storetest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -60,5 +63,16 @@ func TestPaceWeight(t *testing.T) {
 		if took := read(); took < 15*time.Second || took > 20*time.Second {
 			t.Errorf("with weight 8 it took %v", took)
 		}
+	})
+}
+
+// The rate-limited store passes the store contract tests.
+func TestPaceContract(t *testing.T) {
+	storetest.Run(t, func(t *testing.T) blobstore.Store {
+		s, err := filesystem.Open(t.TempDir(), filesystem.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return Pace(s, Rates{Requests: 1 << 20, Bytes: 1 << 40})
 	})
 }

@@ -40,18 +40,11 @@ func (s *Store) capacity(ctx context.Context) (blobstore.Capacity, error) {
 	if s.o.Quota == 0 {
 		return blobstore.Capacity{}, nil
 	}
-	used, err := s.used(ctx)
+	used, err := s.usage.bytes(ctx, s, time.Now)
 	if err != nil {
 		return blobstore.Capacity{}, err
 	}
 	return blobstore.Capacity{Known: true, Total: s.o.Quota, Free: max(0, s.o.Quota-used)}, nil
-}
-
-func (s *Store) used(ctx context.Context) (int64, error) {
-	if s.o.Used != nil {
-		return s.o.Used(), nil
-	}
-	return s.usage.bytes(ctx, s, time.Now)
 }
 
 // noteRead records the result of a GET for Capacity.

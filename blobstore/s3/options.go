@@ -60,10 +60,9 @@ type Options struct {
 	AnswerTimeout  time.Duration // from the last byte sent to the response header; default 60 s
 	MaxIdleConns   int           // default 64
 
-	// Quota is the number of bytes that the store may hold; 0 means unknown. Used returns the bytes in use.
-	// If it is nil, the store counts them by listing its objects.
+	// Quota is the number of bytes that the store may hold; 0 means unknown. The store counts the bytes in use by
+	// listing its objects.
 	Quota int64
-	Used  func() int64
 	// Changed, if set, reports whether another client may have changed the store since the previous call. While it is
 	// false, the objects are counted once a day instead of every 5 minutes. Calls do not overlap.
 	Changed func() bool

@@ -54,9 +54,6 @@ const (
 
 // Open starts the node from its directory. A node without state waits for Bootstrap, or for a leader to add it.
 func Open(_ context.Context, o Options) (*Node, error) {
-	if err := o.complete(); err != nil {
-		return nil, err
-	}
 	conf := raft.DefaultConfig()
 	timings(o.RTT, conf)
 	notify := make(chan bool, 16)

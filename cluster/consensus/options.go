@@ -42,7 +42,7 @@ type Options struct {
 	Machine   Machine
 	RTT       time.Duration // worst round trip between voters
 	Logger    *slog.Logger
-	OnFatal   func(error) // must terminate the process (C1, C3, M4); nil panics
+	OnFatal   func(error) // must terminate the process (C1, C3, M4)
 	// Addresses returns the current address of a node that may have moved. If it is nil or returns false, the address
 	// in the Raft configuration is used.
 	Addresses func(nodeID string) (addr string, ok bool)
@@ -55,8 +55,6 @@ type Options struct {
 	Begin func(ctx context.Context, voters []string)
 	// Successors, if set, returns the IDs of the voters that TransferLeadership tries first.
 	Successors func() []string
-	// RollbackPossible is ignored. Open always checks whether the recorded applied index is outdated.
-	RollbackPossible func() bool
 
 	// Open sets these for the transport.
 	notifier *notifier
@@ -93,18 +91,4 @@ func timings(rtt time.Duration, c *raft.Config) {
 	// The notifier announces commits, so Raft's periodic empty append only serves followers that missed a notification.
 	// It should be rare, because it delays any new entry by a round trip while it is in flight.
 	c.CommitTimeout = beat / 2
-}
-
-// complete fills in the defaults, and checks the one option that every caller needs.
-func (o *Options) complete() error {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.OnFatal == nil {
-		o.OnFatal = func(err error) { panic(err) }
-	}
-	if o.Machine == nil {
-		return errors.New("a Raft node needs Options.Machine")
-	}
-	return nil
 }

@@ -57,9 +57,6 @@ type Position struct{ Index, Term uint64 }
 // before Commit. It fails with ErrState if the log is missing or continues no snapshot. Only the options NodeID, Dir,
 // Machine and Logger are used. The caller must call Close.
 func Recover(o Options) (*Recovery, error) {
-	if err := o.complete(); err != nil {
-		return nil, err
-	}
 	o.OnFatal = func(error) {} // fatal errors are also returned to the caller
 	if o.Dir == "" {
 		return nil, fmt.Errorf("%w: there is no directory", ErrState)
@@ -75,16 +72,8 @@ func Recover(o Options) (*Recovery, error) {
 	return r, nil
 }
 
-// Refound is the former name of RecoverFromState.
-//
-// Deprecated: Use RecoverFromState.
-func Refound(o Options) (*Recovery, error) { return RecoverFromState(o) }
-
 // RecoverFromState is like Recover, for a node that has no log. It starts from the state that o.Machine already holds.
 func RecoverFromState(o Options) (*Recovery, error) {
-	if err := o.complete(); err != nil {
-		return nil, err
-	}
 	o.OnFatal = func(error) {}
 	st, err := openStores(o)
 	if err != nil {

@@ -147,11 +147,6 @@ func (n *Node) transferCandidates() (answering, silent []raft.Server, err error)
 // ErrNoOtherVoter means that there is no other voter to transfer leadership to.
 var ErrNoOtherVoter = errors.New("no other voter")
 
-// ErrNoHeir is the former name of ErrNoOtherVoter.
-//
-// Deprecated: Use ErrNoOtherVoter.
-var ErrNoHeir = ErrNoOtherVoter
-
 // TimeoutNow implements raft.Transport. Raft accepts no writes while it waits for this call, so the call has a shorter
 // timeout than an append.
 func (t *streamTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress,

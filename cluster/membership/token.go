@@ -70,6 +70,3 @@ func Parse(s string) (Token, error) {
 	copy(t.Secret[:], body[digest.Size+idSize:])
 	return t, nil
 }
-
-// Hash returns the hash of the secret, which is all that the cluster state stores of it.
-func (t Token) Hash() digest.Digest { return digest.Of(t.Secret[:]) }

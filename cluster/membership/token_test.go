@@ -68,9 +68,6 @@ func TestTokenText(t *testing.T) {
 	if s != golden {
 		t.Errorf("token %q, want %q", s, golden)
 	}
-	if h := sample().Hash().String(); h != "630dcd2966c4336691125448bbb25b4ff412a49c732db2c8abc1b8581bd710dd" {
-		t.Errorf("hash of the secret is %s", h)
-	}
 }
 
 func TestParseRejectsInvalidTokens(t *testing.T) {

@@ -34,9 +34,6 @@ func PinnedCA(hello *tls.ClientHelloInfo) (digest.Digest, bool) {
 // Trust returns a TLS configuration that accepts only a server whose chain ends in the CA with the given hash. The
 // server must send that CA along with its own certificate.
 func Trust(ca digest.Digest, now func() time.Time) *tls.Config {
-	if now == nil {
-		now = time.Now
-	}
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		NextProtos:         []string{"http/1.1", pinPrefix + hex.EncodeToString(ca[:])},

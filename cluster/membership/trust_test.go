@@ -65,6 +65,10 @@ func TestTrustIsForTheTokensClusterOnly(t *testing.T) {
 		return ca
 	}
 	ca, other := newCA(), newCA()
+	pin, err := pki.HashPEM(ca.CertPEM())
+	if err != nil {
+		t.Fatal(err)
+	}
 	later := func() time.Time { return time.Now().Add(pki.NodeLife + time.Hour) }
 	leaf := serverChain(t, ca)
 	alone, err := x509.ParseCertificate(leaf.Certificate[0])
@@ -78,19 +82,19 @@ func TestTrustIsForTheTokensClusterOnly(t *testing.T) {
 		now   func() time.Time
 		ok    bool
 	}{
-		{"the cluster", serverChain(t, ca, ca), ca.Hash(), time.Now, true},
-		{"another cluster", serverChain(t, other, other), ca.Hash(), time.Now, false},
-		{"no CA is shown", leaf, ca.Hash(), time.Now, false},
-		{"another cluster that shows our CA", serverChain(t, other, other, ca), ca.Hash(), time.Now, false},
+		{"the cluster", serverChain(t, ca, ca), pin, time.Now, true},
+		{"another cluster", serverChain(t, other, other), pin, time.Now, false},
+		{"no CA is shown", leaf, pin, time.Now, false},
+		{"another cluster that shows our CA", serverChain(t, other, other, ca), pin, time.Now, false},
 		{"a node instead of a CA", leaf, digest.Of(alone.Raw), time.Now, false},
-		{"expired", serverChain(t, ca, ca), ca.Hash(), later, false},
+		{"expired", serverChain(t, ca, ca), pin, later, false},
 	} {
 		err := call(t, tc.shown, Trust(tc.hash, tc.now))
 		if (err == nil) != tc.ok || !tc.ok && !errors.Is(err, ErrUntrusted) {
 			t.Errorf("%s: %v", tc.name, err)
 		}
 	}
-	if block, _ := pem.Decode(ca.CertPEM()); digest.Of(block.Bytes) != ca.Hash() {
+	if block, _ := pem.Decode(ca.CertPEM()); digest.Of(block.Bytes) != pin {
 		t.Error("the hash is not of the certificate's DER")
 	}
 }

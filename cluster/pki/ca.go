@@ -91,10 +91,7 @@ func (c *CA) ExtendedCertPEM() ([]byte, error) {
 	return encode("CERTIFICATE", der), nil
 }
 
-// Hash returns the SHA-256 of the CA's DER certificate. Join tokens identify the CA by it.
-func (c *CA) Hash() digest.Digest { return digest.Of(c.cert.Raw) }
-
-// HashPEM is like CA.Hash, for a PEM certificate.
+// HashPEM returns the SHA-256 of a PEM certificate's DER form. Join tokens identify the CA by it.
 func HashPEM(b []byte) (digest.Digest, error) {
 	cert, err := ParseCert(b)
 	if err != nil {
@@ -146,20 +143,6 @@ func NewKey() (keyPEM, csrPEM []byte, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("create node key: %w", err)
 	}
-	return request(key)
-}
-
-// Request creates a certificate request for an existing key.
-func Request(keyPEM []byte) ([]byte, error) {
-	key, err := parseKey(keyPEM)
-	if err != nil {
-		return nil, err
-	}
-	_, csr, err := request(key)
-	return csr, err
-}
-
-func request(key *ecdsa.PrivateKey) (keyPEM, csrPEM []byte, err error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return nil, nil, fmt.Errorf("encode key: %w", err)

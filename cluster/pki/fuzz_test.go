@@ -56,26 +56,3 @@ func FuzzUnseal(f *testing.F) {
 		}
 	})
 }
-
-func TestRequestForExistingKey(t *testing.T) {
-	key, _, err := NewKey()
-	if err != nil {
-		t.Fatal(err)
-	}
-	csr, err := Request(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ca, err := NewCA("c1", time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := ca.Issue(csr, Node{"c1", "n1"}, nil, time.Now()); err != nil {
-		t.Error(err)
-	}
-	for _, bad := range []string{"", "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"} {
-		if _, err := Request([]byte(bad)); err == nil {
-			t.Errorf("a request for the key %q", bad)
-		}
-	}
-}

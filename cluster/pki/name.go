@@ -34,13 +34,8 @@ func NodeOf(cert *x509.Certificate) (Node, error) {
 	return Node{}, fmt.Errorf("%w: has no node id", ErrPeer)
 }
 
-// Verify verifies a chain (leaf first) against the CA and returns the node that it identifies. usage is server or
-// client authentication.
-func Verify(chain []*x509.Certificate, ca *x509.Certificate, cluster string, usage x509.ExtKeyUsage, now time.Time) (Node, error) {
-	return VerifyAny(chain, []*x509.Certificate{ca}, cluster, usage, now)
-}
-
-// VerifyAny is like Verify, but accepts a certificate from any of the authorities.
+// VerifyAny verifies a chain (leaf first) against any of the authorities, and returns the node that it identifies.
+// usage is server or client authentication.
 func VerifyAny(chain, authorities []*x509.Certificate, cluster string, usage x509.ExtKeyUsage, now time.Time) (Node, error) {
 	if len(chain) == 0 {
 		return Node{}, fmt.Errorf("%w: none was presented", ErrPeer)

@@ -50,7 +50,7 @@ func TestVerify(t *testing.T) {
 		{"expired", []*x509.Certificate{good}, "c1", now.Add(NodeLife + time.Hour), false},
 		{"the authority itself", []*x509.Certificate{ca.cert}, "c1", now, false},
 	} {
-		n, err := Verify(tc.chain, ca.cert, tc.cluster, x509.ExtKeyUsageClientAuth, tc.at)
+		n, err := VerifyAny(tc.chain, []*x509.Certificate{ca.cert}, tc.cluster, x509.ExtKeyUsageClientAuth, tc.at)
 		if (err == nil) != tc.ok || tc.ok && n.ID != "n1" || !tc.ok && !errors.Is(err, ErrPeer) {
 			t.Errorf("%s: node %v, error %v", tc.name, n, err)
 		}
@@ -74,7 +74,7 @@ func TestSeal(t *testing.T) {
 		t.Fatal("the sealed key holds the plain one")
 	}
 	back, err := Unseal(ca.CertPEM(), sealed, secret)
-	if err != nil || !back.key.Equal(ca.key) || back.Hash() != ca.Hash() {
+	if err != nil || !back.key.Equal(ca.key) || !back.cert.Equal(ca.cert) {
 		t.Fatalf("Unseal: %v", err)
 	}
 	for i := range sealed {

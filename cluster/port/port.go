@@ -144,15 +144,6 @@ type Port struct {
 
 // Listen opens the port at addr.
 func Listen(ctx context.Context, addr string, o Options) (*Port, error) {
-	if o.Credentials == nil {
-		return nil, errors.New("a port needs Options.Credentials")
-	}
-	if o.Now == nil {
-		o.Now = time.Now
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
 	ln, err := o.Network.listen(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", addr, err)

@@ -140,9 +140,6 @@ func (*EvidenceDismiss) Action(Resolver) Action {
 	return clusterTarget("takeover", "all").action("dismiss")
 }
 
-// ExpiryHoldSince is the cluster version from which a hold is stored in the cluster row.
-const ExpiryHoldSince = feature.ExpiryHold
-
 // ExpiryHold sets a gallery.ExpiryHold. An existing hold keeps its reason.
 type ExpiryHold struct {
 	Reason gallery.HoldReason `cbor:"1,keyasint"`

@@ -59,8 +59,6 @@ func (c *DownloadURLRevoke) Action(r Resolver) Action {
 }
 
 const (
-	// DownloadsSince is the cluster version from which downloads are counted.
-	DownloadsSince = feature.DownloadCounts
 	// MaxDownloadEntries limits one DownloadReport.
 	MaxDownloadEntries = 100
 )

@@ -61,9 +61,6 @@ type DataKeyReport struct {
 	Unreadable  bool               `cbor:"8,keyasint,omitempty" since:"11"` // see gallery.RegionKey
 }
 
-// KeyHealthSince is the cluster version that records whether a region can unwrap its data keys.
-const KeyHealthSince = feature.KeyHealth
-
 func (*DataKeyReport) Kind() Kind { return KindDataKeyReport }
 
 const maxWrappedKey = 4 << 10

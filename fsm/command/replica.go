@@ -195,9 +195,6 @@ func checkProgress(p gallery.Progress) error {
 		checkBytes("progress.sent", p.Sent), checkBytes("progress.left", p.Left))
 }
 
-// AdoptionSince is the cluster version from which a recovered cluster finds replicas that have moved to another store.
-const AdoptionSince = feature.Adoption
-
 // ReplicaAdopt completes an unreadable replica on a store whose index has all of its chunks.
 // Errors: ErrNotFound, ErrStaleRepository, and ErrConflict if the replica is readable, claimed or not allowed there.
 type ReplicaAdopt struct {

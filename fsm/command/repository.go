@@ -75,9 +75,6 @@ type RepositoryCondemn struct {
 	Keys   []string            `cbor:"10,keyasint,omitempty" since:"11"` // see gallery.Condemnation
 }
 
-// InlineListSince is the cluster version from which garbage collection works without writing to the store.
-const InlineListSince = feature.InlineDeletionList
-
 // RepositorySwept ends a garbage collection after its keys were deleted. It removes the tombstones that the run has
 // covered.
 type RepositorySwept struct {

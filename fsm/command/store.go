@@ -71,9 +71,6 @@ func (c *StoreRemove) Check() error { return checkID("id", c.ID) }
 
 func (c *StoreRemove) Action(Resolver) Action { return clusterTarget("stores", c.ID).delete() }
 
-// StoreOperationsSince is the cluster version that added draining, tracking of served stores and read repair.
-const StoreOperationsSince = feature.StoreOperations
-
 // StoreDrain starts or cancels moving all replicas of a store to the region's other stores.
 // It fails with ErrNotAllowed if a replica has nowhere to go.
 type StoreDrain struct {

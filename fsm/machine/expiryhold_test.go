@@ -7,6 +7,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 const tenDays = 10 * 24 * time.Hour
@@ -75,7 +76,7 @@ func TestRecoveryHoldsExpiry(t *testing.T) {
 		expect(false, "with garbage collection off")
 		r.do(&command.ClusterSetGeneration{Generation: 5})
 		expect(true, "after the recovery")
-		if stored := r.m.View().Cluster().ExpiryHold != nil; stored != (clusterVersion >= command.ExpiryHoldSince) {
+		if stored := r.m.View().Cluster().ExpiryHold != nil; stored != (clusterVersion >= feature.ExpiryHold) {
 			t.Errorf("version %d: hold stored: %v", clusterVersion, stored)
 		}
 		r.do(&command.ClusterSetVersion{Version: command.CurrentVersion})

@@ -102,7 +102,7 @@ func (c *chaos) step() {
 // recordStaleCompletions records the completions that the holders of ended leases would send.
 func (c *chaos) recordStaleCompletions(before, after *state.View) {
 	for _, r := range before.ClaimedReplicas() {
-		if after.ReplicaByEpoch(r.Claim.Epoch) == nil {
+		if now := after.Replica(r.Key); now == nil || now.Claim == nil || now.Claim.Epoch != r.Claim.Epoch {
 			c.old = append(c.old, command.ReplicaComplete{Replica: r.Key, Epoch: r.Claim.Epoch,
 				RepositoryEpoch: after.Repository(r.Repository()).Epoch, Root: root(c.number(r.Key.Disk)), Table: root(0)})
 		}

@@ -63,6 +63,3 @@ func (v *View) HostCount(sub gallery.SubscriptionID) int { return v.rowsIn(key(t
 func (v *View) HostStatus(ref gallery.HostRef) *gallery.HostStatus {
 	return find(v, hostStatuses, hostKey(ref))
 }
-
-// HostStatuses yields the statuses of all hosts.
-func (v *View) HostStatuses() iter.Seq[*gallery.HostStatus] { return seek(v, hostStatuses, nil, nil) }

@@ -27,11 +27,11 @@ func TestAssignmentsByScope(t *testing.T) {
 		slices.Sort(out)
 		return strings.Join(out, "")
 	}
-	for _, x := range []struct{ scope, at, under string }{
-		{"/", "0", "01234"}, {"/Subscriptions/a", "1", "124"}, {"/subscriptions/a/resourceGroups/X", "2", "2"}, {"/subscriptions", "", "1234"},
+	for _, x := range []struct{ scope, under string }{
+		{"/", "01234"}, {"/Subscriptions/a", "124"}, {"/subscriptions/a/resourceGroups/X", "2"}, {"/subscriptions", "1234"},
 	} {
-		if at, under := ids(v.AssignmentsAt(x.scope)), ids(v.AssignmentsUnder(x.scope)); at != x.at || under != x.under {
-			t.Errorf("%s: at %q, under %q; want %q, %q", x.scope, at, under, x.at, x.under)
+		if under := ids(v.AssignmentsUnder(x.scope)); under != x.under {
+			t.Errorf("under %s: %q, want %q", x.scope, under, x.under)
 		}
 	}
 	if got := ids(v.AssignmentsOf("p")); got != "01234" {

@@ -27,11 +27,6 @@ func (v *View) Replica(k gallery.ReplicaKey) *gallery.Replica {
 	return find(v, replicas, replicaKey(k))
 }
 
-// ReplicaByEpoch returns the replica whose current lease has the given epoch.
-func (v *View) ReplicaByEpoch(epoch uint64) *gallery.Replica {
-	return findBy(v, replicas, "epoch", number(nil, epoch))
-}
-
 // ReplicasOfDisk returns the replicas of a disk, by region and slot.
 func (v *View) ReplicasOfDisk(id gallery.DiskID) []*gallery.Replica {
 	return list(v, replicas, "id", key(id))

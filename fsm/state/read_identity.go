@@ -158,11 +158,6 @@ func (v *View) AssignmentOf(id gallery.PrincipalID, role gallery.RoleID, scope s
 	return findBy(v, assignments, "grant", grantKey(&gallery.RoleAssignment{Principal: id, Role: role, Scope: scope}))
 }
 
-// AssignmentsAt returns the role assignments at a scope, not those above or below.
-func (v *View) AssignmentsAt(scope string) []*gallery.RoleAssignment {
-	return list(v, assignments, "id", atScopeKey(scope))
-}
-
 // AssignmentsUnder returns the role assignments at a scope and below.
 func (v *View) AssignmentsUnder(scope string) []*gallery.RoleAssignment {
 	return list(v, assignments, "id", scopeKey(scope))

@@ -12,6 +12,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 // Meta holds the state's position, time and hash. It is updated atomically with the rows by every entry.
@@ -120,7 +121,7 @@ func Delete[T Row](tx *Tx, row *T) {
 // account updates the hash sum, the tallies and the request count when row replaces old. Either may be nil.
 func account[T Row](tx *Tx, t *table[T], old, row *T) {
 	if c, ok := any(row).(*gallery.Cluster); ok {
-		tx.setOmitText(c != nil && c.Version >= UnhashedTextSince)
+		tx.setOmitText(c != nil && c.Version >= feature.UnhashedText)
 	}
 	for _, x := range []struct {
 		row   *T

@@ -5,14 +5,12 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
 )
 
-// UnhashedTextSince is the cluster version from which the hash omits the messages that apply writes into rows, so
-// that releases may word them differently. To reword one, keep its old text for entries below this version.
-const UnhashedTextSince = feature.UnhashedText
+// From cluster version feature.UnhashedText, the hash omits the messages that apply writes into rows, so that releases
+// may word them differently. To reword one, keep its old text for entries below that version.
 
-// The message of an operation whose data did not arrive in time, and its text below UnhashedTextSince.
+// The message of an operation whose data did not arrive in time, and its text below feature.UnhashedText.
 const (
 	DataTimeoutMessage       = "the data did not arrive within 24h0m0s"
 	LegacyDataTimeoutMessage = "after 24h0m0s its bytes are not here"

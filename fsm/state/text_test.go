@@ -6,6 +6,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func TestHashOmitsMessageText(t *testing.T) {
@@ -22,7 +23,7 @@ func TestHashOmitsMessageText(t *testing.T) {
 			a, b := New(), New()
 			for s, text := range map[*State]string{a: "one wording", b: "another wording"} {
 				commit(t, s, 1, func(tx *Tx) {
-					Put(tx, &gallery.Cluster{Version: UnhashedTextSince - 1})
+					Put(tx, &gallery.Cluster{Version: feature.UnhashedText - 1})
 					put(tx, text)
 				})
 			}
@@ -30,7 +31,7 @@ func TestHashOmitsMessageText(t *testing.T) {
 				t.Error("released cluster versions must hash the text")
 			}
 			for _, s := range []*State{a, b} {
-				commit(t, s, 2, func(tx *Tx) { Put(tx, &gallery.Cluster{Version: UnhashedTextSince}) })
+				commit(t, s, 2, func(tx *Tx) { Put(tx, &gallery.Cluster{Version: feature.UnhashedText}) })
 			}
 			commit(t, b, 3, func(tx *Tx) { put(tx, "a third wording") })
 			if a.View().Hash() != b.View().Hash() {
@@ -53,7 +54,7 @@ func TestHashOmitsMessageText(t *testing.T) {
 func TestHashKeepsCodes(t *testing.T) {
 	s := New()
 	commit(t, s, 1, func(tx *Tx) {
-		Put(tx, &gallery.Cluster{Version: UnhashedTextSince})
+		Put(tx, &gallery.Cluster{Version: feature.UnhashedText})
 		Put(tx, &gallery.Operation{Ended: start, Details: []gallery.OperationDetail{{Code: "A"}}})
 		Put(tx, &gallery.Replica{})
 		Put(tx, &gallery.Store{})

@@ -80,9 +80,6 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// Origin returns the client's origin.
-func (c *Client) Origin() string { return c.origin.String() }
-
 // Close ends idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 

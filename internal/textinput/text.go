@@ -3,7 +3,6 @@ package textinput
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"io/fs"
@@ -11,7 +10,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MaxFileSize is the largest file that ReadFile accepts, in bytes.
@@ -42,13 +43,7 @@ func ReadFile(path string) ([]byte, error) {
 // Normalize converts text to UTF-8 with LF line endings. It decodes UTF-16 that starts with a byte order mark.
 // It removes byte order marks at the start of any line, because bundles are made by concatenating files.
 func Normalize(b []byte) []byte {
-	switch {
-	case bytes.HasPrefix(b, []byte{0xff, 0xfe}):
-		b = decodeUTF16(b, binary.LittleEndian)
-	case bytes.HasPrefix(b, []byte{0xfe, 0xff}):
-		b = decodeUTF16(b, binary.BigEndian)
-	}
-	b = bytes.ReplaceAll(b, []byte("\r\n"), []byte("\n"))
+	b = bytes.ReplaceAll(Decode(b), []byte("\r\n"), []byte("\n"))
 	b = bytes.ReplaceAll(b, []byte("\r"), []byte("\n"))
 	out := make([]byte, 0, len(b))
 	for line := range bytes.Lines(b) {
@@ -57,12 +52,11 @@ func Normalize(b []byte) []byte {
 	return out
 }
 
-func decodeUTF16(b []byte, order binary.ByteOrder) []byte {
-	units := make([]uint16, len(b)/2)
-	for i := range units {
-		units[i] = order.Uint16(b[2*i:])
-	}
-	return []byte(string(utf16.Decode(units)))
+// Decode converts UTF-16 that starts with a byte order mark to UTF-8, and removes a leading mark from UTF-8. Malformed
+// UTF-16 becomes U+FFFD. It returns other bytes unchanged.
+func Decode(b []byte) []byte {
+	decoded, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), b) // neither decoder rejects any input
+	return decoded
 }
 
 // Trim removes surrounding whitespace and a leading byte order mark, which VAR=$(cat FILE) carries over.

@@ -54,3 +54,20 @@ func TestFormatDuration(t *testing.T) {
 		}
 	}
 }
+
+func TestDecode(t *testing.T) {
+	for _, c := range []struct{ name, in, want string }{
+		{"empty", "", ""},
+		{"little-endian", "\xff\xfea\x00\x3d\xd8\x00\xde", "a\U0001f600"},
+		{"big-endian", "\xfe\xff\x00a\xd8\x3d\xde\x00", "a\U0001f600"},
+		{"only a mark", "\xff\xfe", ""},
+		{"half a surrogate pair", "\xff\xfe\x3d\xd8a\x00", "\ufffda"},
+		{"truncated", "\xff\xfea\x00b", "a\ufffd"},
+		{"UTF-8 with a mark", "\ufeffa", "a"},
+		{"Latin-1", "caf\xe9", "caf\xe9"},
+	} {
+		if got := string(Decode([]byte(c.in))); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}

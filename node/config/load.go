@@ -128,9 +128,6 @@ func Load(file string, env func(string) (string, bool), flags map[string]string)
 
 // LoadWithWarnings is like Load, and also reports values in the file that may not mean what their author expects.
 func LoadWithWarnings(file string, env func(string) (string, bool), flags map[string]string) (_ Options, warnings []string, err error) {
-	if env == nil {
-		env = func(string) (string, bool) { return "", false }
-	}
 	const unset = math.MinInt64
 	o := Defaults()
 	o.Memory.Limit = unset

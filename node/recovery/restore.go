@@ -49,17 +49,7 @@ type RestoreOptions struct {
 // Restore creates the only node of a cluster that continues from a backup. The data directory must be empty or missing.
 // Besides the errors of ReadBackup, it returns gallery.ErrConflict if the directory is not empty, and
 // gallery.ErrInvalid if the cluster lacks the node's region.
-func Restore(l member.Local, from io.Reader) (Restored, error) {
-	return RestoreWith(l, from, RestoreOptions{})
-}
-
-// RestoreHeld is Restore with a hold on downloads.
-func RestoreHeld(l member.Local, from io.Reader) (Restored, error) {
-	return RestoreWith(l, from, RestoreOptions{HoldDownloads: true})
-}
-
-// RestoreWith is Restore with options.
-func RestoreWith(l member.Local, from io.Reader, o RestoreOptions) (out Restored, err error) {
+func Restore(l member.Local, from io.Reader, o RestoreOptions) (out Restored, err error) {
 	if err := empty(string(l.Dir)); err != nil {
 		return out, err
 	}

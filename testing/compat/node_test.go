@@ -21,6 +21,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/node"
 	"loggia/node/config"
+	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 	"loggia/transfer/pull"
@@ -78,7 +79,7 @@ func newServer(t *testing.T, f fixture) *server {
 // restore makes a new data directory from the backup. The key file is not part of a backup.
 func (s *server) restore() {
 	s.options.Data, s.options.Encryption.KeyFile = s.path("restored"), s.path("data/encryption.key")
-	_, err := node.Restore(s.options, buildVersion, bytes.NewReader(s.read(s.t, "backup")), s.log)
+	_, err := node.Restore(s.options, buildVersion, bytes.NewReader(s.read(s.t, "backup")), s.log, recovery.RestoreOptions{})
 	check(s.t, err)
 }
 

@@ -10,9 +10,9 @@ func init() {
 
 // upkeepBugs each let garbage collection lose an image or fill a store.
 var upkeepBugs = []bug{
-	{name: "a sweep trusts the replacements", rule: "D2", file: "node/controller/gc/sweep.go",
+	{name: "a sweep trusts the replacements", rule: "D2", file: "transfer/collect/replacements.go",
 		tests: "^TestReplacementsAreLostBeforeTheSweep$", violates: "the last intact copy",
-		right: "n, err := r.Sweep(ctx, j.state(), o)", wrong: "o.Repository = j.repo\nn, err := collect.Sweep(ctx, o)"},
+		right: "if (orphan{Object: parsed}).isPack() {", wrong: "if false {"},
 	{name: "an unknown capacity is unlimited", file: "node/controller/gc/defragment.go",
 		tests: "^TestCollectionLeavesRoom$", violates: "leaves room",
 		right: "unknownCapacityGrowth = 0.1", wrong: "unknownCapacityGrowth = 100"},

@@ -21,6 +21,7 @@ import (
 	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/gallery"
 	"loggia/node"
+	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
 )
 
@@ -209,7 +210,7 @@ func TestKeyRotation(t *testing.T) {
 		c.powerOff(c.nodes...)
 		restored := c.nodes[1]
 		restored.conf.Data += "-restored"
-		_, err = node.Restore(restored.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler))
+		_, err = node.Restore(restored.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler), recovery.RestoreOptions{})
 		c.require(err)
 		c.start(restored)
 		c.ready(restored)

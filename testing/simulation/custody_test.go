@@ -21,6 +21,7 @@ import (
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
 	"loggia/node"
+	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/serve/servetest"
 )
@@ -57,7 +58,7 @@ func (s *rot) restore(backup []byte) {
 		s.require(os.RemoveAll(m.conf.Data))
 	}
 	first := s.nodes[0]
-	_, err := node.Restore(first.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler))
+	_, err := node.Restore(first.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler), recovery.RestoreOptions{})
 	s.require(err)
 	s.start(first)
 	s.ready(first)

@@ -18,6 +18,7 @@ import (
 	"loggia/node"
 	"loggia/node/config"
 	"loggia/node/health"
+	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
@@ -48,7 +49,7 @@ func newDrill(t *testing.T) drill {
 	backup, err := cl.Backup(t.Context())
 	c.require(err)
 	defer backup.Close()
-	_, err = node.Restore(d.nodes[0].conf, "simulated", backup, slog.New(slog.DiscardHandler))
+	_, err = node.Restore(d.nodes[0].conf, "simulated", backup, slog.New(slog.DiscardHandler), recovery.RestoreOptions{})
 	c.require(err)
 	return d
 }

@@ -11,7 +11,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/node"
+	"loggia/node/recovery"
 )
 
 func init() {
@@ -66,7 +66,7 @@ func (s *sim) restoreBeforeDrain() {
 	s.awaitDrain(from, to)
 	s.collectGarbage()
 	<-time.After(pick(s, []time.Duration{0, time.Minute, sweepTime, sweepTime}))
-	s.loseAllNodes(backup, saved, node.Restore)
+	s.loseAllNodes(backup, saved, recovery.RestoreOptions{})
 	s.acceptRestore()
 	s.must(s.operator, "accept unexplained garbage", func(ctx context.Context, c *session) error {
 		if _, err := c.Collect(ctx, v1.CollectRequest{Region: to, Accept: true}); !is(err, gallery.ErrNotFound) {

@@ -18,7 +18,6 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/node"
-	"loggia/node/config"
 	"loggia/node/recovery"
 	"loggia/transfer/serve/servetest"
 )
@@ -45,7 +44,7 @@ func (s *sim) restoreBackup(g galleryState) {
 	}
 	saved := maps.Clone(s.model)
 	s.publish(g)
-	s.loseAllNodes(backup, saved, node.Restore)
+	s.loseAllNodes(backup, saved, recovery.RestoreOptions{})
 	<-time.After(retentionPass)
 	s.audit()
 	s.setRetention(g, v1.RetentionPolicy{})
@@ -75,7 +74,7 @@ func (s *sim) restoreScheduled(v version) {
 	s.require(err)
 	backup, err := os.ReadFile(slices.Max(files)) // the names begin with the time
 	s.require(err)
-	s.loseAllNodes(backup, s.model, node.Restore)
+	s.loseAllNodes(backup, s.model, recovery.RestoreOptions{})
 	s.model[v.id].check(s)
 	s.audit()
 	if _, err := os.Stat(slices.Max(files)); err != nil {
@@ -98,8 +97,8 @@ func (s *sim) restoreBeforeRevocation(g galleryState) {
 	h.await(s, bad, good)
 	held := s.oneIn(2)
 	if !held {
-		s.loseAllNodes(backup, saved, node.Restore)
-	} else if s.loseAllNodes(backup, saved, node.RestoreHeld); s.attempt(s.ownPull(bad), bad.content, s.nodeIn()) == nil {
+		s.loseAllNodes(backup, saved, recovery.RestoreOptions{})
+	} else if s.loseAllNodes(backup, saved, recovery.RestoreOptions{HoldDownloads: true}); s.attempt(s.ownPull(bad), bad.content, s.nodeIn()) == nil {
 		s.violate(staysRevoked, "%s is served while downloads are held", bad)
 	}
 	<-time.After(3 * hostInterval)
@@ -130,10 +129,8 @@ func (s *sim) takeBackup() (backup []byte) {
 	return backup
 }
 
-type restoreFunc func(config.Options, string, io.Reader, *slog.Logger) (recovery.Restored, error)
-
 // loseAllNodes restores the first node from a backup, whose model is saved, and lets the others join again.
-func (s *sim) loseAllNodes(backup []byte, saved model, restore restoreFunc) {
+func (s *sim) loseAllNodes(backup []byte, saved model, with recovery.RestoreOptions) {
 	s.note("FAULT: all nodes are lost")
 	for _, m := range s.nodes {
 		s.kill(m)
@@ -141,7 +138,7 @@ func (s *sim) loseAllNodes(backup []byte, saved model, restore restoreFunc) {
 	}
 	s.model = saved
 	first := s.nodes[0]
-	_, err := restore(first.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler))
+	_, err := node.Restore(first.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler), with)
 	s.require(err)
 	s.start(first)
 	s.ready(first)

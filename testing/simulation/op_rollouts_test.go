@@ -15,7 +15,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/node"
+	"loggia/node/recovery"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -223,7 +223,7 @@ func (r *rollout) awaitHost(h fleetHost, want version) {
 // restore loses all nodes while the rollout runs.
 func (r *rollout) restore() {
 	r.awaitEvents()
-	r.loseAllNodes(r.takeBackup(), r.model, node.Restore)
+	r.loseAllNodes(r.takeBackup(), r.model, recovery.RestoreOptions{})
 	if got := r.awaitState(); got.State != v1.RolloutPaused && got.State != v1.RolloutHalted {
 		r.violate(rolloutsStop, "after a restore: %+v", got)
 	}

@@ -5,12 +5,8 @@ package simulation
 import (
 	"context"
 	"errors"
-	"io"
-	"log/slog"
 
 	"loggia/gallery"
-	"loggia/node"
-	"loggia/node/config"
 	"loggia/node/recovery"
 )
 
@@ -22,9 +18,7 @@ func init() {
 func (s *sim) replaceSecrets() {
 	s.audit()
 	thief := &user{name: s.name("thief"), token: s.operator.token}
-	s.loseAllNodes(s.takeBackup(), s.model, func(o config.Options, version string, from io.Reader, log *slog.Logger) (recovery.Restored, error) {
-		return node.RestoreWith(o, version, from, log, recovery.RestoreOptions{NewSecrets: true})
-	})
+	s.loseAllNodes(s.takeBackup(), s.model, recovery.RestoreOptions{NewSecrets: true})
 	s.token = s.operator.token
 
 	err := s.try(thief, s.nodeIn(), func(ctx context.Context, c *session) error {

@@ -47,7 +47,7 @@ func (c *cluster) recoverWithNewSecrets(m *machine) {
 
 func (c *cluster) restoreInto(m *machine, backup []byte, o recovery.RestoreOptions) {
 	c.require(os.RemoveAll(m.conf.Data))
-	_, err := node.RestoreWith(m.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler), o)
+	_, err := node.Restore(m.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler), o)
 	c.require(err)
 }
 
@@ -230,7 +230,8 @@ func TestStoreThatWasTakenBackCollects(t *testing.T) {
 	withReleaseIn2027(t, func(c *cluster, e *entry) {
 		other, previous := c.supersedeWithEarlierBackup()
 		c.powerOff(other)
-		c.require(repository.OverwriteIdentity(c.t.Context(), c.regions["a"].store, previous))
+		c.require(c.regions["a"].store.Delete(c.t.Context(), repository.IdentityKey))
+		c.require(repository.WriteIdentity(c.t.Context(), c.regions["a"].store, previous))
 		c.start(c.nodes[0])
 		c.checkServes(c.nodes[0], e)
 		<-time.After(30 * time.Second)

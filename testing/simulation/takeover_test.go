@@ -22,7 +22,7 @@ import (
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
-	"loggia/node"
+	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/pull"
@@ -72,7 +72,7 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 		oldest = min(oldest, n)
 		gotNewer = n > oldest
 		s.note("restoring backup %d of %d", n+1, len(backups))
-		s.loseAllNodes(backups[n], s.model, node.Restore)
+		s.loseAllNodes(backups[n], s.model, recovery.RestoreOptions{})
 		s.must(s.operator, "turn GC on", func(ctx context.Context, c *session) error { return c.SwitchCollection(ctx, false) })
 		<-time.After(time.Minute)
 		s.collectGarbage()
@@ -135,7 +135,7 @@ func TestTakeoverAfterADrain(t *testing.T) {
 		s.awaitDrain(from, to)
 		<-time.After(time.Minute) // the catalogs catch up
 
-		s.loseAllNodes(backup, saved, node.Restore)
+		s.loseAllNodes(backup, saved, recovery.RestoreOptions{})
 		s.must(s.operator, "turn GC on", func(ctx context.Context, c *session) error { return c.SwitchCollection(ctx, false) })
 		for range 3 {
 			<-time.After(time.Minute)

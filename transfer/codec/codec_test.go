@@ -2,7 +2,6 @@ package codec
 
 import (
 	"bytes"
-	"encoding/hex"
 	"errors"
 	"slices"
 	"sync"
@@ -88,25 +87,6 @@ func TestCorrupt(t *testing.T) {
 	}
 }
 
-// The input is an RFC 8878 frame with "loggia" as one raw block, followed by garbage like that in the last sector of a
-// qcow2 cluster.
-func TestClusterIgnoresWhatFollows(t *testing.T) {
-	_, d := pair(t, 1)
-	frame, _ := hex.DecodeString("28b52ffd" + "2006" + "310000" + "6c6f67676961")
-	c := Clusters{d}
-	for _, tail := range []string{"", "\x00\x00\x00\x00", "garbage of the next cluster"} {
-		got, err := c.Decompress(make([]byte, 0, 6), append(slices.Clone(frame), tail...))
-		if err != nil || string(got) != "loggia" {
-			t.Errorf("tail %q: %q, %v", tail, got, err)
-		}
-	}
-	for n := range frame {
-		if got, err := c.Decompress(make([]byte, 0, 6), frame[:n]); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("first %d bytes: %q, error %v, want ErrCorrupt", n, got, err)
-		}
-	}
-}
-
 func TestManyGoroutines(t *testing.T) {
 	e, d := pair(t, 2)
 	var wg sync.WaitGroup
@@ -131,13 +111,9 @@ func FuzzDecompress(f *testing.F) {
 	f.Add([]byte("\x28\xb5\x2f\xfd\x20\x06\x31\x00\x00loggia"), 6)
 	f.Fuzz(func(t *testing.T, b []byte, limit int) {
 		limit = min(max(limit, 0), 1<<20)
-		for _, dec := range []interface {
-			Decompress(dst, src []byte) ([]byte, error)
-		}{d, Clusters{d}} {
-			out, err := dec.Decompress(make([]byte, 0, limit), b)
-			if len(out) > limit || err != nil && !errors.Is(err, ErrOutput) && !errors.Is(err, ErrCorrupt) {
-				t.Fatalf("limit %d: %d bytes, %v", limit, len(out), err)
-			}
+		out, err := d.Decompress(make([]byte, 0, limit), b)
+		if len(out) > limit || err != nil && !errors.Is(err, ErrOutput) && !errors.Is(err, ErrCorrupt) {
+			t.Fatalf("limit %d: %d bytes, %v", limit, len(out), err)
 		}
 	})
 }

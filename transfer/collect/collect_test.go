@@ -216,8 +216,7 @@ func TestTwoCollectors(t *testing.T) {
 	testDisk := g.condemned
 	g.must(g.sweep())
 	g.condemned = testDisk
-	_, err := collect.Sweep(t.Context(), collect.SweepOptions{Repository: g.Repo, Claim: testDisk.claim, List: testDisk.List, Segments: g.Live})
-	wantStop(t, err, collect.ErrList) // the sweep deleted the list
+	wantStop(t, g.sweepList(testDisk.claim, testDisk.List), collect.ErrList) // the sweep deleted the list
 	g.check()
 }
 
@@ -281,11 +280,9 @@ func TestSweepRefuses(t *testing.T) {
 	for _, key := range []string{live, segment, "loggia.json", "p/1/2"} {
 		id, err := w.PutCondemned(t.Context(), collect.NewList([]string{key}).Encode())
 		g.must(err)
-		_, err = collect.Sweep(t.Context(), collect.SweepOptions{Repository: g.Repo, Claim: w.Epoch(), List: id, Segments: g.Live})
-		wantStop(t, err, collect.ErrList)
+		wantStop(t, g.sweepList(w.Epoch(), id), collect.ErrList)
 		g.must(g.Store.Put(t.Context(), g.Repo.Keys.Condemned(w.Epoch(), id), []byte("changed")))
-		_, err = collect.Sweep(t.Context(), collect.SweepOptions{Repository: g.Repo, Claim: w.Epoch(), List: id, Segments: g.Live})
-		wantStop(t, err, collect.ErrList)
+		wantStop(t, g.sweepList(w.Epoch(), id), collect.ErrList)
 	}
 	g.check()
 }

@@ -152,6 +152,15 @@ func (g *harness) collect() (collect.Report, error) {
 	return r.Report(), g.sweep()
 }
 
+// sweepList runs a sweep of any stored list, and commits nothing.
+func (g *harness) sweepList(claim uint64, list digest.Digest) error {
+	r, w := g.begin()
+	defer w.Close()
+	defer r.Close()
+	_, err := r.Sweep(context.Background(), g.state(), collect.SweepOptions{Claim: claim, List: list})
+	return err
+}
+
 // sweep deletes the committed list's keys, if there is one.
 func (g *harness) sweep() error {
 	c := g.condemned

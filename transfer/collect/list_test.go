@@ -5,9 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/blobstore"
-	"loggia/blobstore/filesystem"
-	"loggia/blobstore/storetest"
 	"loggia/internal/digest"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
@@ -62,16 +59,5 @@ func FuzzDecodeList(f *testing.F) {
 		if string(l.Encode()) != string(b) {
 			t.Fatalf("%q is read as %q", b, l.Encode())
 		}
-	})
-}
-
-// The rate-limited store passes the store contract tests.
-func TestPaceContract(t *testing.T) {
-	storetest.Run(t, func(t *testing.T) blobstore.Store {
-		s, err := filesystem.Open(t.TempDir(), filesystem.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return Pace(s, Rates{Requests: 1 << 20, Bytes: 1 << 40})
 	})
 }

@@ -20,16 +20,18 @@ import (
 // packsPerBatch is how many packs a sweep checks before it deletes them.
 const packsPerBatch = 64
 
-// Sweep is like the function Sweep, but deletes a pack only right after it has read each of its chunks that s needs from
-// a pack that stays (D2). It relies on nothing that the list's author has checked. Call it in place of Survey. Of o, it
-// uses only the fields that identify the list: Claim and List, or Keys.
+// Sweep deletes the keys of a committed list. Call it in place of Survey, and only once the cluster state permits that.
+// It can be repeated after any failure. It returns ErrList and deletes nothing if the list names a live segment or a
+// pack in one. After ErrList or ErrKept, the caller should end the collection instead of retrying.
+//
+// It deletes a pack only right after it has read each of its chunks that s needs from a pack that stays (D2). It relies
+// on nothing that the list's author has checked.
 //
 // The other packs stay, and Report.Spared names them. Those of a stored list whose replacements are damaged are given to
 // the Writer, whose segments the caller should commit once the list is no longer pending. If a tree is unreadable, it
 // does only that, and returns ErrUnreadable.
 func (r *Run) Sweep(ctx context.Context, s State, o SweepOptions) (deleted int, err error) {
-	o.Repository, o.Segments = r.Repository, s.Segments
-	list, err := o.list(ctx)
+	list, err := o.list(ctx, r.Repository, s.Segments)
 	if err != nil {
 		return 0, err
 	}

@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"strings"
 
-	"loggia/blobstore"
-	"loggia/blobstore/limit"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -378,9 +376,3 @@ var (
 func stop(reason error, format string, args ...any) error {
 	return fmt.Errorf("%w: %w", reason, fmt.Errorf(format, args...))
 }
-
-// Rates limits a collector's requests to a store.
-type Rates limit.Rates
-
-// Pace returns s with its requests limited to r, as limit.Pace does.
-func Pace(s blobstore.Store, r Rates) blobstore.Store { return limit.Pace(s, limit.Rates(r)) }

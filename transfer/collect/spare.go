@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"loggia/blobstore"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -155,30 +154,6 @@ func (r *Run) orphanDirectory(ctx context.Context, o orphan) (_ *pack.Directory,
 		return nil, false, err
 	}
 	return dir, false, nil
-}
-
-// Spares reports whether a sweep must keep an object that an earlier run has marked for deletion. Damage may have been
-// found since then, so a marked pack can hold the only intact copy of a chunk that a version needs. Call Renew first, so
-// that the run knows the current versions. It is meant for SweepOptions.Spare. Run.Sweep does the same at less cost.
-func (r *Run) Spares(ctx context.Context, key string) (bool, error) {
-	parsed, err := r.Repository.Keys.Parse(key)
-	o := orphan{Object: parsed}
-	if err != nil || !o.isPack() {
-		return false, err
-	}
-	info, err := r.Repository.Store.Stat(ctx, key)
-	if errors.Is(err, blobstore.ErrNotFound) {
-		return true, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	o.size = info.Size
-	_, keep, err := r.spares(ctx, o)
-	if keep {
-		r.reportSpared(o.pack())
-	}
-	return keep, err
 }
 
 func (r *Run) reportSpared(p index.Pack) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -21,52 +20,16 @@ import (
 // deletes limits the concurrent requests of a sweep.
 const deletes = 8
 
-// SweepOptions configures Sweep.
+// SweepOptions identifies the list that Run.Sweep deletes: by Claim and List, or by Keys.
 type SweepOptions struct {
-	Repository *repository.Repository
-	Claim      uint64                  // lease epoch of the collector that wrote the list
-	List       digest.Digest           // the committed digest
-	Segments   []repository.SegmentRef // the live segments after the Condemn
-	Keys       []string                // the result of Run.Evict, in place of a stored list
-	// Spare, if set, is called for each key before anything is deleted. The keys for which it returns true stay.
-	Spare func(ctx context.Context, key string) (bool, error)
-
-	Progress func(Progress) // may be nil; it is called often, and must be fast
+	Claim uint64        // lease epoch of the collector that wrote the list
+	List  digest.Digest // the committed digest
+	Keys  []string      // the result of Run.Evict, in place of a stored list
 }
 
 // ErrKept means that the store refused to delete some objects. The others were deleted, and the caller should end the
 // collection. No live segment references the remaining objects, so the next run finds them again.
 var ErrKept = errors.New("the store refuses to delete objects")
-
-// Sweep deletes the keys of a committed list. Call it only once the cluster state permits that. It can be repeated after
-// any failure. It does not read what replaces the listed packs, so prefer Run.Sweep.
-//
-// It returns ErrList and deletes nothing if the list names a live segment or a pack in one. After ErrList or ErrKept,
-// the caller should end the collection instead of retrying.
-func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
-	if o.Repository == nil {
-		return 0, errors.New("a sweep needs a repository")
-	}
-	list, err := o.list(ctx)
-	if err != nil {
-		return 0, err
-	}
-
-	if o.Spare != nil {
-		list.keys = slices.DeleteFunc(list.keys, func(key string) (spare bool) {
-			if err == nil {
-				spare, err = o.Spare(ctx, o.Repository.Keys.Prefix()+key)
-			}
-			return spare
-		})
-		if err != nil {
-			return 0, err
-		}
-	}
-
-	d := deleter{repo: o.Repository, total: list.Len(), progress: o.Progress}
-	return d.result(d.delete(ctx, list.keys))
-}
 
 // deleter deletes the keys of one list, and counts the results.
 type deleter struct {
@@ -116,15 +79,15 @@ func (d *deleter) result(err error) (deleted int, _ error) {
 }
 
 // list returns the keys to delete. It does not call guard for those of Run.Evict, because live segments still list them.
-func (o SweepOptions) list(ctx context.Context) (List, error) {
+func (o SweepOptions) list(ctx context.Context, repo *repository.Repository, live []repository.SegmentRef) (List, error) {
 	if len(o.Keys) > 0 {
-		return DecodeList(NewList(o.Keys).Encode(), o.Repository.Keys)
+		return DecodeList(NewList(o.Keys).Encode(), repo.Keys)
 	}
-	list, err := ReadList(ctx, o.Repository, o.Claim, o.List)
+	list, err := ReadList(ctx, repo, o.Claim, o.List)
 	if err != nil {
 		return list, err
 	}
-	return list, guard(ctx, o, list)
+	return list, guard(ctx, repo, live, list)
 }
 
 // transient reports whether a failed delete is worth retrying.
@@ -164,19 +127,19 @@ func readList(ctx context.Context, s blobstore.Store, key string) ([]byte, error
 
 // guard returns ErrList if the list names a live segment or a pack in one. No list does when it is committed, so
 // this protects against a later change of the index.
-func guard(ctx context.Context, o SweepOptions, list List) error {
-	relative := func(key string) string { return strings.TrimPrefix(key, o.Repository.Keys.Prefix()) }
-	for _, s := range o.Segments {
-		if key := relative(o.Repository.Keys.Segment(s.Epoch, s.ID)); list.Contains(key) {
+func guard(ctx context.Context, repo *repository.Repository, live []repository.SegmentRef, list List) error {
+	relative := func(key string) string { return strings.TrimPrefix(key, repo.Keys.Prefix()) }
+	for _, s := range live {
+		if key := relative(repo.Keys.Segment(s.Epoch, s.ID)); list.Contains(key) {
 			return fmt.Errorf("%w: it names the live segment %s", ErrList, key)
 		}
 	}
-	v, err := o.Repository.Open(ctx, o.Segments)
+	v, err := repo.Open(ctx, live)
 	if err != nil {
 		return err
 	}
 	err = v.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
-		if key := relative(o.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)); list.Contains(key) {
+		if key := relative(repo.Keys.Pack(p.Kind, p.Epoch, p.ID)); list.Contains(key) {
 			return fmt.Errorf("%w: it names %s, which a live segment lists", ErrList, key)
 		}
 		return nil

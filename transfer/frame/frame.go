@@ -6,9 +6,7 @@ package frame
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
-	"sync"
 
 	"loggia/transfer/codec"
 )
@@ -104,17 +102,8 @@ func open(stored []byte) (Header, []byte, error) {
 	return h, body, nil
 }
 
-// sharedDecoder stands in for a nil Decompressor.
-var sharedDecoder = sync.OnceValues(func() (*codec.Decoder, error) { return codec.NewDecoder(runtime.GOMAXPROCS(0)) })
-
 // decompress appends the decompressed payload to dst.
 func decompress(dst []byte, h Header, body []byte, dec Decompressor) ([]byte, error) {
-	if dec == nil {
-		var err error
-		if dec, err = sharedDecoder(); err != nil {
-			return nil, err
-		}
-	}
 	start := len(dst)
 	end := start + int(h.Plain)
 	if end > cap(dst) {

@@ -109,7 +109,7 @@ func FuzzVMDKDeflate(f *testing.F) {
 		copy(want, data)
 		disk, _ := diskformat.Blob(bytes.NewReader(want))
 		var file bytes.Buffer
-		if err := diskformat.PackVMDKWith(t.Context(), &file, disk, codec.Deflate{}, 1); err != nil {
+		if err := diskformat.PackVMDK(t.Context(), &file, disk, codec.Deflate{}, 1); err != nil {
 			t.Fatal(err)
 		}
 		file.Bytes()[64<<10+int(at%512)] ^= change

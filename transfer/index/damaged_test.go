@@ -34,7 +34,7 @@ func TestOutOfBoundsRecordsAreDamaged(t *testing.T) {
 			t.Errorf("%s: Lookup = %v, %v, want ErrDamaged", name, ok, err)
 		}
 		found := 0
-		if err := NewSet(s).LookupAll([]chunk.ID{before, last}, func(int, Location) error { found++; return nil }); found != 1 || !errors.Is(err, ErrDamaged) {
+		if err := listOf(s).LookupAll([]chunk.ID{before, last}, func(int, Location) error { found++; return nil }); found != 1 || !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s: LookupAll finds %d, %v, want the one before and ErrDamaged", name, found, err)
 		}
 		for _, id := range []chunk.ID{before, behind} {

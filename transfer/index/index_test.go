@@ -69,11 +69,6 @@ func open(t testing.TB, files []File) []*Segment {
 	t.Helper()
 	var out []*Segment
 	for _, f := range files {
-		s, err := OpenFile(f.Path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { s.Close() })
 		b, err := os.ReadFile(f.Path)
 		if err != nil || digest.Of(b) != f.ID || int64(len(b)) != f.Size {
 			t.Fatalf("file %+v holds %d bytes with digest %s, %v", f, len(b), digest.Of(b), err)
@@ -84,9 +79,36 @@ func open(t testing.TB, files []File) []*Segment {
 		if err := Verify(bytes.NewReader(b[1:]), f.ID); !errors.Is(err, ErrDamaged) {
 			t.Fatalf("Verify of other bytes: %v, want ErrDamaged", err)
 		}
+		s, err := Open(bytes.NewReader(b), f.Size)
+		if err != nil {
+			t.Fatal(err)
+		}
 		out = append(out, s)
 	}
 	return out
+}
+
+// segmentList searches its segments in order.
+type segmentList []*Segment
+
+func listOf(segments ...*Segment) segmentList { return segments }
+
+func (l segmentList) find(id chunk.ID) (Location, int, bool, error) {
+	for n, s := range l {
+		if loc, ok, err := s.Lookup(id); ok || err != nil {
+			return loc, n, ok, err
+		}
+	}
+	return Location{}, 0, false, nil
+}
+
+func (l segmentList) Lookup(id chunk.ID) (Location, bool, error) {
+	loc, _, ok, err := l.find(id)
+	return loc, ok, err
+}
+
+func (l segmentList) LookupAll(ids []chunk.ID, found func(int, Location) error) error {
+	return Finder(l.find).LocateAll(ids, func(i int, loc Location, _ Position) error { return found(i, loc) })
 }
 
 // checkLocation asserts that loc matches one of the packs.
@@ -134,11 +156,7 @@ func TestLookupAgreesWithTheDirectories(t *testing.T) {
 			if limit > 0 && count == 200 && len(segments) < 10 {
 				t.Errorf("%d segments under a limit of %d bytes", len(segments), limit)
 			}
-			set := &Set{}
-			for _, s := range segments {
-				set.newest = append(set.newest, s)
-			}
-			for _, x := range []Index{set, mem} {
+			for _, x := range []Index{listOf(segments...), mem} {
 				for n := range uint64(universe + 500) {
 					id := idOf(n)
 					loc, ok, err := x.Lookup(id)
@@ -171,7 +189,7 @@ func TestLookupAll(t *testing.T) {
 	for i := range 40 {
 		a, b = append(a, randomPack(r, uint64(i))), append(b, randomPack(r, uint64(100+i)))
 	}
-	set := NewSet(write(t, 0, a...)[0], write(t, 0, b...)[0])
+	set := listOf(write(t, 0, a...)[0], write(t, 0, b...)[0])
 	var ids []chunk.ID
 	for n := range uint64(universe) {
 		ids = append(ids, idOf(n))
@@ -334,7 +352,7 @@ func FuzzSegment(f *testing.F) {
 		}
 		if loc, ok, _ := s.Lookup(digest.Digest(id)); ok {
 			loc.Chunks()
-			_ = NewSet(s).LookupAll([]chunk.ID{digest.Digest(id)}, func(int, Location) error { return nil })
+			_ = listOf(s).LookupAll([]chunk.ID{digest.Digest(id)}, func(int, Location) error { return nil })
 		}
 		s.Packs(func(Pack, *pack.Directory) error { return nil })
 	})
@@ -386,7 +404,7 @@ func TestNeighboursAreReadTogether(t *testing.T) {
 	counted := &reads{ReaderAt: s.r}
 	s.r = counted
 	found := 0
-	err := NewSet(s).LookupAll(ids, func(i int, loc Location) error {
+	err := listOf(s).LookupAll(ids, func(i int, loc Location) error {
 		found++
 		checkLocation(t, ids[i], loc, []listed{p})
 		return nil
@@ -432,7 +450,7 @@ func TestLookupWithoutCachedTable(t *testing.T) {
 // looked up again.
 func TestNeighborsShareOneLookup(t *testing.T) {
 	p, ids := together()
-	var indexes []Index
+	var indexes []*Segment
 	var others []*reads
 	for i := range uint64(8) {
 		p, _ := togetherFrom(1 << 32 * (i + 1))
@@ -442,7 +460,7 @@ func TestNeighborsShareOneLookup(t *testing.T) {
 		indexes, others = append(indexes, s), append(others, counted)
 	}
 	found := 0
-	err := NewSet(append(indexes, write(t, 0, p)[0])...).LookupAll(ids, func(int, Location) error { found++; return nil })
+	err := listOf(append(indexes, write(t, 0, p)[0])...).LookupAll(ids, func(int, Location) error { found++; return nil })
 	if err != nil || found != len(ids) {
 		t.Fatalf("%d of %d found, %v", found, len(ids), err)
 	}
@@ -469,7 +487,7 @@ func TestDamagedRecordDoesNotAffectNeighbors(t *testing.T) {
 		want error
 	}{"before": {ids[:bad*20], nil}, "behind": {ids[(bad+1)*20:], nil}, "it": {ids[bad*20 : (bad+1)*20], ErrDamaged}} {
 		found := 0
-		err := NewSet(s).LookupAll(c.ids, func(int, Location) error { found++; return nil })
+		err := listOf(s).LookupAll(c.ids, func(int, Location) error { found++; return nil })
 		if !errors.Is(err, c.want) || c.want == nil && found != len(c.ids) {
 			t.Errorf("%s: %d of %d found, %v, want %v", name, found, len(c.ids), err, c.want)
 		}
@@ -479,7 +497,7 @@ func TestDamagedRecordDoesNotAffectNeighbors(t *testing.T) {
 // BenchmarkLookupAll looks up the chunks of several adjacent frames, as a typical request does.
 func BenchmarkLookupAll(b *testing.B) {
 	p, ids := together()
-	set := NewSet(write(b, 0, p)[0])
+	set := listOf(write(b, 0, p)[0])
 	b.ReportAllocs()
 	for b.Loop() {
 		n := 0

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"sync"
 
@@ -17,7 +16,6 @@ import (
 // that fits in maxCachedTable. Everything else is read on demand. It is safe for concurrent use.
 type Segment struct {
 	r           io.ReaderAt
-	file        *os.File // set by OpenFile, for Close
 	head        header
 	fanout      []uint32  // nil if read on demand
 	table       []byte    // nil if read on demand
@@ -109,24 +107,6 @@ func OpenOnDemand(r io.ReaderAt, size int64) (*Segment, error) {
 	return &Segment{r: r, head: h}, nil
 }
 
-// OpenFile opens the segment in a local file; Close closes the file.
-func OpenFile(path string) (*Segment, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("open index segment: %w", err)
-	}
-	info, err := f.Stat()
-	if err == nil {
-		var s *Segment
-		if s, err = Open(f, info.Size()); err == nil {
-			s.file = f
-			return s, nil
-		}
-	}
-	f.Close()
-	return nil, fmt.Errorf("open index segment %s: %w", path, err)
-}
-
 // Verify reads a whole segment and verifies it against id.
 func Verify(r io.Reader, id digest.Digest) error {
 	h := sha256.New()
@@ -137,14 +117,6 @@ func Verify(r io.Reader, id digest.Digest) error {
 		return damaged("segment %s has digest %s", id.Short(), got.Short())
 	}
 	return nil
-}
-
-// Close closes the segment, which must not be used during or after the call.
-func (s *Segment) Close() error {
-	if s.file == nil {
-		return nil
-	}
-	return s.file.Close()
 }
 
 func (s *Segment) Size() int64 { return s.head.size() }
@@ -159,16 +131,6 @@ func (s *Segment) Counts() (packs, frames, chunks int) {
 
 // Lookup finds a chunk. It returns ErrDamaged or a read error if it fails.
 func (s *Segment) Lookup(id chunk.ID) (Location, bool, error) { return s.LookupWithout(id, nil) }
-
-// Without returns a view of the segment that ignores the packs for which bad returns true.
-func (s *Segment) Without(bad func(Pack) bool) Index { return without{s, bad} }
-
-type without struct {
-	*Segment
-	bad func(Pack) bool
-}
-
-func (w without) Lookup(id chunk.ID) (Location, bool, error) { return w.LookupWithout(id, w.bad) }
 
 // LookupWithout finds a chunk, skipping the packs for which bad returns true. bad may be nil.
 func (s *Segment) LookupWithout(id chunk.ID, bad func(Pack) bool) (loc Location, ok bool, err error) {

@@ -57,19 +57,15 @@ type Config struct {
 	Decoder frame.Decompressor
 	Encoder frame.Compressor // compresses tree nodes; nil stores them uncompressed
 
-	InFlight int    // concurrent pack uploads; 0 uses the Writer's default
-	TempDir  string // directory for id sets that outgrow memory
+	TempDir string // directory for id sets that outgrow memory
 }
 
 func (c Config) withDefaults() (Config, error) {
-	if c.Repository == nil || c.View == nil || c.Epoch == 0 {
-		return c, fmt.Errorf("intake needs a repository, a view and an epoch")
+	if c.Repository == nil || c.View == nil || c.Pool == nil || c.Decoder == nil || c.Epoch == 0 {
+		return c, fmt.Errorf("intake needs a repository, a view, a pool, a decoder and an epoch")
 	}
 	if c.Params == (chunk.Params{}) {
 		c.Params = chunk.DefaultParams()
-	}
-	if c.Pool == nil {
-		c.Pool = buffer.New(buffer.DefaultBudget)
 	}
 	if c.Scratch == nil {
 		c.Scratch = buffer.New(DefaultScratch)

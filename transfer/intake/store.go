@@ -25,7 +25,7 @@ type uploadStore struct {
 }
 
 func newUploadStore(ctx context.Context, c Config) (*uploadStore, error) {
-	w, err := c.Repository.NewWriter(ctx, repository.WriterOptions{Epoch: c.Epoch, Pool: c.Pool, InFlight: c.InFlight, Encoder: c.Encoder})
+	w, err := c.Repository.NewWriter(ctx, repository.WriterOptions{Epoch: c.Epoch, Pool: c.Pool, Encoder: c.Encoder})
 	if err != nil {
 		return nil, err
 	}

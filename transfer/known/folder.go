@@ -17,8 +17,6 @@ import (
 )
 
 const (
-	// MaxBytes is a manifest size that every release can cache. This release's limit is higher.
-	MaxBytes = 32 << 20
 	// maxManifest is the maximum size of one manifest, enough for about 70 GB of data. Larger images are not cached.
 	maxManifest = 128 << 20
 	// maxNodes bounds the memory for the positions of a manifest's nodes. It is enough for a disk of almost 4 TiB.

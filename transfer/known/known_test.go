@@ -174,7 +174,7 @@ func TestLargeManifest(t *testing.T) {
 	d, r := Folder(t.TempDir()), NewRecorder()
 	pad(t, r, 1, 5)
 	spilled := newImage(t, r, 1)
-	pad(t, r, 2, MaxBytes>>20)
+	pad(t, r, 2, 32)
 	for _, i := range []image{spilled, newImage(t, r, 2)} {
 		s := stamp(t, i.path)
 		if err := r.Keep(t.Context(), d, s, i.root.ID()); err != nil {

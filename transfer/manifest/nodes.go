@@ -65,33 +65,3 @@ func Beginning(ctx context.Context, g Getter, root, table chunk.ID) ([]chunk.ID,
 	}
 	return append(ids, leaf.ID, tableLeaf.ID), nil
 }
-
-// TableNodes is like Nodes for a frame table. A leaf's continuations come before the leaf. It also reads the manifest's
-// leaves, to validate the table against them.
-func TableNodes(ctx context.Context, g Getter, r Root, t Table, fn NodeFunc) error {
-	if err := fn(t.ID(), t.Encode()); err != nil {
-		return err
-	}
-	it := TableLeaves(g, r, t)
-	it.table.seen = fn
-	for {
-		lref, tref, err := it.NextRefs(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		leaf, err := ReadLeaf(ctx, g, r, lref)
-		if err != nil {
-			return err
-		}
-		_, node, err := readTableLeaf(ctx, g, tref, leaf.Numbered(), fn)
-		if err != nil {
-			return err
-		}
-		if err := fn(tref.ID, node); err != nil {
-			return err
-		}
-	}
-}

@@ -7,7 +7,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Visitor holds the callbacks of a tree walk. Each may be nil.
+// Visitor holds the callbacks of a tree walk. Leaf and Fault may be nil.
 type Visitor struct {
 	// Enter is called before a node is read. If it returns false, the node's subtree is skipped.
 	Enter func(id chunk.ID) (bool, error)
@@ -18,17 +18,10 @@ type Visitor struct {
 	Fault func(error) error
 }
 
-func (v Visitor) enters(id chunk.ID) (bool, error) {
-	if v.Enter == nil {
-		return true, nil
-	}
-	return v.Enter(id)
-}
-
 // Reach walks a manifest, parents before children, and returns the root node, which it always reads. It does not read
 // subtrees that Enter rejects, so walking many similar disks costs only their differences.
 func Reach(ctx context.Context, g Getter, root chunk.ID, v Visitor) (Root, error) {
-	in, err := v.enters(root)
+	in, err := v.Enter(root)
 	if err != nil {
 		return Root{}, err
 	}
@@ -67,7 +60,7 @@ func ReachDisk(ctx context.Context, g Getter, root, table chunk.ID, v Visitor) e
 // ReachTable is like Reach for a manifest's frame table, and also calls Enter for the continuations of leaves. It reads
 // no manifest leaves, so it does not validate the table against them.
 func ReachTable(ctx context.Context, g Getter, r Root, table chunk.ID, v Visitor) error {
-	if in, err := v.enters(table); err != nil || !in {
+	if in, err := v.Enter(table); err != nil || !in {
 		return err
 	}
 
@@ -91,7 +84,7 @@ func ReachTable(ctx context.Context, g Getter, r Root, table chunk.ID, v Visitor
 				return v.fault(err)
 			}
 			for _, id := range parts {
-				if _, err := v.enters(id); err != nil {
+				if _, err := v.Enter(id); err != nil {
 					return err
 				}
 			}
@@ -130,7 +123,7 @@ func (w *reach) top(ctx context.Context, s Shape, ref SpanRef) error {
 	if ref.ID.IsZero() {
 		return nil
 	}
-	if in, err := w.enters(ref.ID); err != nil || !in {
+	if in, err := w.Enter(ref.ID); err != nil || !in {
 		return err
 	}
 	return w.visit(ctx, s.Height(), ref)
@@ -147,7 +140,7 @@ func (w *reach) visit(ctx context.Context, number int, ref SpanRef) error {
 	}
 	entered := children[:0]
 	for _, c := range children {
-		in, err := w.enters(c.id)
+		in, err := w.Enter(c.id)
 		if err != nil {
 			return err
 		}

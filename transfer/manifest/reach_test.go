@@ -34,11 +34,7 @@ func reachesAll(t *testing.T, r *rand.Rand, spans int64, extra int) {
 	ctx := t.Context()
 	g := newNodes()
 	root, table := someDisk(t, r, g, spans, extra)
-	want := map[chunk.ID]bool{}
-	note := func(id chunk.ID, _ []byte) error { want[id] = true; return nil }
-	if err := errors.Join(Nodes(ctx, g, root, note), TableNodes(ctx, g, root, table, note)); err != nil {
-		t.Fatal(err)
-	}
+	want := g.m // every node of both trees
 	got := map[chunk.ID]bool{}
 	leaves := 0
 	v := Visitor{Enter: func(id chunk.ID) (bool, error) {

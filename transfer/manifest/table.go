@@ -199,17 +199,6 @@ func (f Frame) check(n Numbered, covered []bool) error {
 	return nil
 }
 
-// DecodeTableLeaf parses a table leaf's node, given the span's manifest leaf. more lists the continuations that hold
-// the remaining frames; parse each with DecodeTablePart. Only ReadTableLeaf validates the complete table leaf.
-func DecodeTableLeaf(b []byte, leaf *Leaf) (t *TableLeaf, more []chunk.ID, err error) {
-	return decodeTableLeaf(b, leaf.Distinct())
-}
-
-// DecodeTablePart reads a continuation and appends its frames to t.
-func DecodeTablePart(b []byte, leaf *Leaf, t *TableLeaf) error {
-	return decodeTablePart(b, leaf.Distinct(), t)
-}
-
 func decodeTableLeaf(b []byte, refs []chunk.Ref) (*TableLeaf, []chunk.ID, error) {
 	d := decoder{b: b}
 	d.header(magicTableLeaf)

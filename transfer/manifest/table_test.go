@@ -87,14 +87,6 @@ func TestTableRoundTrip(t *testing.T) {
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Fatalf("table differs: %s", diff)
 			}
-			copied := newNodes()
-			keep := func(id chunk.ID, b []byte) error { return copied.put(t.Context(), id, b) }
-			if err := errors.Join(Nodes(t.Context(), st, root, keep), TableNodes(t.Context(), st, root, table, keep)); err != nil {
-				t.Fatal(err)
-			}
-			if len(copied.m) != len(st.m) {
-				t.Errorf("Nodes and TableNodes showed %d nodes of %d", len(copied.m), len(st.m))
-			}
 		}
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-
-	"loggia/transfer/chunk"
 )
 
 // TableIterator iterates over a manifest and its frame table together. It is not safe for concurrent use.
@@ -25,12 +23,6 @@ func TableLeaves(g Getter, r Root, t Table) *TableIterator {
 		leaf:  cursor{get: g, magic: magicInner, shape: s, top: r.Top, sums: r.sums()},
 		table: cursor{get: g, magic: magicTableInner, shape: s, top: t.Top, sums: t.sums()},
 	}
-}
-
-// SeekSpan moves to the first leaves at or after span, in either direction.
-func (it *TableIterator) SeekSpan(span int64) {
-	it.leaf.seek(span)
-	it.table.seek(span)
 }
 
 // NextRefs returns references to the next span's leaves in both trees without reading them, or io.EOF. It returns
@@ -83,38 +75,27 @@ func WalkTable(ctx context.Context, g Getter, r Root, t Table, fn func(span int6
 // ReadTableLeaf reads the table leaf that ref identifies, with its continuations, and validates it fully. n holds the
 // chunks of the span's manifest leaf.
 func ReadTableLeaf(ctx context.Context, g Getter, ref SpanRef, n Numbered) (*TableLeaf, error) {
-	t, _, err := readTableLeaf(ctx, g, ref, n, nil)
-	return t, err
-}
-
-// readTableLeaf is like ReadTableLeaf, and also passes each continuation to seen if that is not nil.
-func readTableLeaf(ctx context.Context, g Getter, ref SpanRef, n Numbered, seen func(chunk.ID, []byte) error) (*TableLeaf, []byte, error) {
 	node, err := fetch(ctx, g, ref.ID)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	t, more, err := decodeTableLeaf(node, n.Refs)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	for _, id := range more {
 		part, err := fetch(ctx, g, id)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		if err := decodeTablePart(part, n.Refs, t); err != nil {
-			return nil, nil, err
-		}
-		if seen != nil {
-			if err := seen(id, part); err != nil {
-				return nil, nil, err
-			}
+			return nil, err
 		}
 	}
 	if t.Sums() != ref.Sums {
-		return nil, nil, invalid("table leaf of span %d has %v, its parent says %v", ref.Span, t.Sums(), ref.Sums)
+		return nil, invalid("table leaf of span %d has %v, its parent says %v", ref.Span, t.Sums(), ref.Sums)
 	}
-	return t, node, t.checkCoded(n, node)
+	return t, t.checkCoded(n, node)
 }
 
 // checkCoded validates the table leaf and checks that node is its canonical encoding.

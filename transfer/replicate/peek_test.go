@@ -134,7 +134,7 @@ func TestNodesOfCorruptFrameAreRequestedAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	top, err := h.view.ReadChunk(t.Context(), root.Top)
+	top, err := h.view.Node(t.Context(), root.Top)
 	if err != nil {
 		t.Fatal(err)
 	}

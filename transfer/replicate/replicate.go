@@ -102,9 +102,6 @@ func begin(ctx context.Context, target Target, o Options) (r *run, end func(), e
 	if o.Stall == nil {
 		o.Stall = func() time.Duration { return defaultStall }
 	}
-	if o.Pool == nil {
-		o.Pool = buffer.New(buffer.DefaultBudget)
-	}
 	if o.Speeds == nil {
 		o.Speeds = NewSpeeds()
 	}

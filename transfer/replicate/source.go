@@ -85,9 +85,4 @@ var (
 	ErrNoSource = errors.New("no source has the required data")
 	// ErrCorrupt means that a source sent data that failed verification.
 	ErrCorrupt = errors.New("source sent corrupt data")
-
-	// ErrLied is the former name of ErrCorrupt.
-	//
-	// Deprecated: Use ErrCorrupt.
-	ErrLied = ErrCorrupt
 )

@@ -297,10 +297,9 @@ func TestDamagedPack(t *testing.T) {
 	good := mustRead(t, g, key)
 	read := func() []error {
 		_, frameErr := v.ReadFrame(t.Context(), loc, nil)
-		_, chunkErr := v.ReadChunk(t.Context(), id)
 		_, nodeErr := v.Node(t.Context(), id)
 		framesErr := v.ReadFrames(t.Context(), []index.Location{loc}, ReadOptions{}, func(index.Location, []byte, []byte) error { return nil })
-		return []error{frameErr, chunkErr, nodeErr, framesErr}
+		return []error{frameErr, nodeErr, framesErr}
 	}
 	put := func(b []byte) {
 		t.Helper()
@@ -339,13 +338,13 @@ func TestFrameWithOtherChunks(t *testing.T) {
 	m := g.frames(t, 1, 1, 1000)[0]
 	m.refs[0].ID = digest.Of([]byte("a lie"))
 	m.add(t, w, pack.Data)
-	if _, err := w.ReadChunk(t.Context(), m.refs[0].ID); !errors.Is(err, ErrDamaged) {
+	if _, err := w.Node(t.Context(), m.refs[0].ID); !errors.Is(err, ErrDamaged) {
 		t.Errorf("pending: %v, want ErrDamaged", err)
 	}
 	if err := w.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.ReadChunk(t.Context(), m.refs[0].ID); !errors.Is(err, ErrDamaged) {
+	if _, err := w.Node(t.Context(), m.refs[0].ID); !errors.Is(err, ErrDamaged) {
 		t.Errorf("durable: %v, want ErrDamaged", err)
 	}
 }
@@ -413,7 +412,7 @@ func TestShortBody(t *testing.T) {
 	frames, refs := finished(t, g)
 	v := open(t, g.repo, refs)
 	g.repo.Store = short{g.store}
-	if _, err := v.ReadChunk(t.Context(), frames[0].refs[0].ID); !errors.Is(err, ErrDamaged) {
+	if _, err := v.Node(t.Context(), frames[0].refs[0].ID); !errors.Is(err, ErrDamaged) {
 		t.Errorf("ReadChunk: %v, want ErrDamaged", err)
 	}
 }

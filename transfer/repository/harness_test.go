@@ -159,7 +159,7 @@ func open(t testing.TB, r *Repository, refs []SegmentRef) *View {
 // chunkReader is a View or a Writer.
 type chunkReader interface {
 	Has(chunk.ID) (bool, error)
-	ReadChunk(context.Context, chunk.ID) ([]byte, error)
+	Node(context.Context, chunk.ID) ([]byte, error)
 }
 
 // assertContains checks that r returns the right bytes for every chunk of the frames.
@@ -171,9 +171,9 @@ func assertContains(t testing.TB, r chunkReader, frames []testFrame) {
 			if ok, err := r.Has(ref.ID); !ok || err != nil {
 				t.Fatalf("Has(%s) = %v, %v", ref.ID.Short(), ok, err)
 			}
-			b, err := r.ReadChunk(t.Context(), ref.ID)
+			b, err := r.Node(t.Context(), ref.ID)
 			if err != nil || string(b) != string(m.plain[off:off+int(ref.Length)]) {
-				t.Fatalf("ReadChunk(%s): %d bytes, %v", ref.ID.Short(), len(b), err)
+				t.Fatalf("Node(%s): %d bytes, %v", ref.ID.Short(), len(b), err)
 			}
 			off += int(ref.Length)
 		}

@@ -20,7 +20,6 @@ const ProofKey = "loggia.proof"
 const (
 	identityFormat = 1
 	maxIdentity    = 4 << 10 // bytes
-	maxProof       = 8 << 10 // bytes
 )
 
 // Errors that prevent the use of a store.
@@ -97,20 +96,6 @@ func WriteIdentity(ctx context.Context, s blobstore.Store, id Identity) error {
 		}
 	}
 	return putIdentity(ctx, s, id, put)
-}
-
-// OverwriteIdentity is WriteIdentity for a caller that has found the store's identity to be illegitimate.
-func OverwriteIdentity(ctx context.Context, s blobstore.Store, id Identity) error {
-	return putIdentity(ctx, s, id, s.Put)
-}
-
-// ReadProof returns the object at ProofKey, or nil if it is missing or too long to be a proof.
-func ReadProof(ctx context.Context, s blobstore.Store) ([]byte, error) {
-	proof, err := readAll(ctx, s, ProofKey, maxProof)
-	if errors.Is(err, blobstore.ErrNotFound) || errors.Is(err, errTooLong) {
-		return nil, nil
-	}
-	return proof, err
 }
 
 func putIdentity(ctx context.Context, s blobstore.Store, id Identity, put func(context.Context, string, []byte) error) error {

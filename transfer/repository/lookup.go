@@ -61,26 +61,12 @@ func (w *Writer) ownLocked(id chunk.ID) (index.Location, bool, error) {
 	return loc, ok, err
 }
 
-// ReadChunk reads and verifies one chunk, durable or not. It returns ErrMissing, ErrDamaged or a store error.
-func (w *Writer) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
-	return w.read(ctx, id, func(loc index.Location) ([]byte, error) {
-		plain, err := w.repo.plainFrame(ctx, loc)
-		if err != nil {
-			return nil, err
-		}
-		return extractChunk(plain, id, loc.PlainOffset, loc.Length)
-	})
-}
-
-// Node is like ReadChunk for tree nodes, and uses a cache. It implements manifest.Getter.
+// Node reads and verifies a tree node, durable or not, and implements manifest.Getter. It returns ErrMissing, ErrDamaged
+// or a store error.
 func (w *Writer) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if b := w.nodes.get(id); b != nil {
 		return b, nil
 	}
-	return w.read(ctx, id, func(loc index.Location) ([]byte, error) { return w.cache.node(ctx, w.repo, loc, id) })
-}
-
-func (w *Writer) read(ctx context.Context, id chunk.ID, durable func(index.Location) ([]byte, error)) ([]byte, error) {
 	stored, refs := w.pendingFrame(id)
 	if stored == nil {
 		loc, ok, err := w.Lookup(id)
@@ -90,7 +76,7 @@ func (w *Writer) read(ctx context.Context, id chunk.ID, durable func(index.Locat
 		if !ok {
 			return nil, fmt.Errorf("%w: %s", ErrMissing, id.Short())
 		}
-		return durable(loc)
+		return w.cache.node(ctx, w.repo, loc, id)
 	}
 	dec, err := w.repo.DecoderFor(ctx, stored)
 	if err != nil {

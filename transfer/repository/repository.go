@@ -81,8 +81,8 @@ func (r *Repository) observe(key string, offset int64, err error) error {
 
 // Validate returns an error if a required option is missing.
 func (o Options) Validate() error {
-	if o.Store == nil || o.Keys == (Keys{}) || o.Cache == "" {
-		return errors.New("repository needs a store, keys and a cache directory")
+	if o.Store == nil || o.Keys == (Keys{}) || o.Cache == "" || o.Pool == nil || o.Decoder == nil {
+		return errors.New("repository needs a store, keys, a cache directory, a pool and a decoder")
 	}
 	return nil
 }
@@ -110,9 +110,6 @@ type local struct {
 
 // New returns a Repository. It creates the cache directory and does not access the store.
 func New(o Options) (*Repository, error) {
-	if o.Pool == nil {
-		o.Pool = buffer.New(buffer.DefaultBudget)
-	}
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}

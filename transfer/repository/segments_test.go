@@ -71,7 +71,7 @@ func TestCorruptSegmentBehindARun(t *testing.T) {
 			t.Fatal(err)
 		}
 		v := corruptCache()
-		_, err = v.ReadChunk(t.Context(), frames[0].refs[0].ID)
+		_, err = v.Node(t.Context(), frames[0].refs[0].ID)
 		if !errors.Is(err, blobstore.ErrUnavailable) || Unreadable(err) || v.ObjectFault(t.Context(), err) || !v.Stale() {
 			t.Errorf("the lookup gives %v; stale: %v", err, v.Stale())
 		}

@@ -228,21 +228,9 @@ func (v *View) Missing(ids []chunk.ID) ([]chunk.ID, error) {
 	return missing, nil
 }
 
-// ReadChunk reads and verifies one chunk. It returns ErrMissing, ErrDamaged or a store error.
-func (v *View) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
-	loc, err := locate(v, id)
-	if err != nil {
-		return nil, err
-	}
-	plain, err := v.plainFrame(ctx, loc)
-	if err != nil {
-		return nil, err
-	}
-	return extractChunk(plain, id, loc.PlainOffset, loc.Length)
-}
-
-// Node is like ReadChunk for tree nodes, and implements manifest.Getter. It caches recently read frames, because
-// neighboring nodes are stored together. The caller must not modify the result.
+// Node reads and verifies a tree node, and implements manifest.Getter. It caches recently read frames, because
+// neighboring nodes are stored together. The caller must not modify the result. It returns ErrMissing, ErrDamaged or a
+// store error.
 func (v *View) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if b := v.nodes.get(v.cacheKey(singleNode, id)).b; b != nil {
 		return b, nil

@@ -123,7 +123,7 @@ type Stats struct {
 // NewWriter starts a Writer, which the caller must close. Canceling ctx aborts its uploads.
 func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
 	if o.Pool == nil {
-		o.Pool = buffer.New(buffer.DefaultBudget)
+		return nil, errors.New("repository writer needs a pool")
 	}
 
 	var link *inflight.Link

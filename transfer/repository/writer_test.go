@@ -52,7 +52,7 @@ func TestWriterRoundTrip(t *testing.T) {
 	if ok, err := v.Has(digest.Of([]byte("stranger"))); ok || err != nil {
 		t.Errorf("Has of an unknown chunk = %v, %v", ok, err)
 	}
-	if _, err := v.ReadChunk(t.Context(), digest.Of([]byte("stranger"))); !errors.Is(err, ErrMissing) {
+	if _, err := v.Node(t.Context(), digest.Of([]byte("stranger"))); !errors.Is(err, ErrMissing) {
 		t.Errorf("ReadChunk of an unknown chunk: %v, want ErrMissing", err)
 	}
 	rec, err := g.repo.Version(t.Context(), 7, digest.Of([]byte("root")))

@@ -114,7 +114,7 @@ func (c *scrubber) packs(ctx context.Context) error {
 	if err != nil || c.Part == nil {
 		return err
 	}
-	if err := c.Part.reached(c.Part.From); err != nil {
+	if err := c.Part.Reached(c.Part.From); err != nil {
 		return err
 	}
 
@@ -133,7 +133,7 @@ func (c *scrubber) packs(ctx context.Context) error {
 					return err
 				}
 			}
-			if err := c.Part.reached(to); err != nil {
+			if err := c.Part.Reached(to); err != nil {
 				return err
 			}
 			from = to

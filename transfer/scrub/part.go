@@ -57,10 +57,3 @@ func (c *scrubber) reads(id digest.Digest) bool {
 func (c *scrubber) knownDamaged(id digest.Digest) bool {
 	return c.Part != nil && slices.Contains(c.Part.Again, id)
 }
-
-func (p *Part) reached(to uint64) error {
-	if p.Reached == nil {
-		return nil
-	}
-	return p.Reached(to)
-}

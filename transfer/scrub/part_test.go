@@ -7,12 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/transfer/chunk"
 	"loggia/transfer/collect"
-	"loggia/transfer/index"
-	"loggia/transfer/pack"
 	"loggia/transfer/scrub"
 	"loggia/transfer/serve/servetest"
 )
@@ -69,31 +65,6 @@ func TestReachedErrorEndsScrub(t *testing.T) {
 	enough := errors.New("enough")
 	if _, _, err := g.part(&scrub.Part{To: scrub.End, Reached: func(uint64) error { return enough }}); !errors.Is(err, enough) {
 		t.Errorf("got %v", err)
-	}
-}
-
-// Relies reports the packs of both trees and of the data chunks.
-func TestReliesNamesThePacks(t *testing.T) {
-	g := newHarness(t)
-	packs := map[string]bool{}
-	for _, d := range g.disks {
-		all, err := scrub.Relies(context.Background(), g.View(), collect.Disk{Root: d.Root, Table: d.Table}, func(_ chunk.ID, p index.Pack) error {
-			packs[g.Repo.Keys.Pack(p.Kind, p.Epoch, p.ID)] = true
-			return nil
-		})
-		if g.must(err); !all {
-			t.Error("Relies returned all = false")
-		}
-	}
-	n := 0
-	g.must(g.Store.List(context.Background(), g.Repo.Keys.Prefix(), "", func(i blobstore.Info) error {
-		if o, err := g.Repo.Keys.Parse(i.Key); err == nil && (o.Kind == byte(pack.Data) || o.Kind == byte(pack.Nodes)) && packs[i.Key] {
-			n++
-		}
-		return nil
-	}))
-	if n != len(packs) || n < 3 {
-		t.Errorf("%d packs named, %d of them are there", len(packs), n)
 	}
 }
 

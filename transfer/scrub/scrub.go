@@ -2,7 +2,6 @@
 package scrub
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,21 +75,15 @@ type Options struct {
 	State      collect.State
 	List       *List // the pending deletion list; may be nil
 	TempDir    string
-	Quick      bool                // check only existence and size
-	Part       *Part               // what to read in full unless Quick is set; nil: everything
-	Found      func(Finding) error // if it is nil, the first damage ends the run with an error
-	Progress   func(Progress)      // called often, and must be fast
+	Quick      bool  // check only existence and size
+	Part       *Part // what to read in full unless Quick is set; nil: everything
+	Found      func(Finding) error
+	Progress   func(Progress) // called often, and must be fast
 }
 
 // Run scrubs one repository. It reports problems with the content as findings, and returns an error only if it cannot
 // continue.
 func Run(ctx context.Context, o Options) error {
-	if o.Repository == nil {
-		return errors.New("a scrub needs a repository")
-	}
-	if o.Found == nil {
-		o.Found = failOnDamage
-	}
 	c := &scrubber{
 		Options:  o,
 		known:    idset.New(o.TempDir, 1<<16),
@@ -349,11 +342,4 @@ func (t trees) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 		}
 	}
 	return b, fault
-}
-
-func failOnDamage(f Finding) error {
-	if f.Kind == Orphaned || f.Kind == Unknown {
-		return nil
-	}
-	return fmt.Errorf("%s %s: %s", f.Kind, cmp.Or(f.Key, f.Disk), f.Detail)
 }

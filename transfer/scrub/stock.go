@@ -34,9 +34,6 @@ const (
 // TakeStock lists a repository's store. It ignores objects that are newer than o.State or marked for deletion. It uses
 // Repository, State, List and TempDir of o. The caller must close the result.
 func TakeStock(ctx context.Context, o Options) (*Stock, error) {
-	if o.Repository == nil {
-		return nil, errors.New("a stock needs a repository")
-	}
 	s := &Stock{repository: o.Repository, packs: idset.New(o.TempDir, 0), known: map[digest.Digest]bool{}}
 	err := s.list(ctx, o)
 	if err == nil {

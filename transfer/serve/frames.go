@@ -55,9 +55,6 @@ type FrameWriter interface {
 // few MiB from Options.Pool. It never holds both at once, so they can come from the same pool. Errors come from w, the
 // store or ctx.
 func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameWriter) (missing []chunk.ID, err error) {
-	if o.Pool == nil {
-		o.Pool = buffer.New(buffer.DefaultBudget)
-	}
 	frames, absent, err := locate(v, want)
 	if err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 
-	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/manifest"
@@ -74,9 +73,6 @@ func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, wan
 		return want, ctx.Err()
 	}
 
-	if o.Pool == nil {
-		o.Pool = buffer.New(buffer.DefaultBudget)
-	}
 	mem, err := o.Pool.Get(ctx, frame.DefaultTarget+frame.Bound(frame.DefaultTarget))
 	if err != nil {
 		return want, fmt.Errorf("allocate memory for the beginning of a disk: %w", err)

@@ -1,45 +1,26 @@
 package template
 
 import (
-	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"loggia/api/azure/fault"
+	"loggia/internal/textinput"
 )
 
 // Parse reads a JSON object in the dialect of templates. It accepts comments, trailing commas, unquoted keys, single
 // quotes, line breaks in strings, byte order marks and UTF-16. Errors give a position and never quote the input.
 func Parse(data []byte) (document Object, err error) {
 	defer catch(&err)
-	document, ok := parseJSON(decodeText(data)).(Object)
+	document, ok := parseJSON(string(textinput.Decode(data))).(Object)
 	if !ok {
 		return nil, fault.New(fault.InvalidRequestContent, "The document must be a JSON object.")
 	}
 	return document, nil
-}
-
-func decodeText(data []byte) string {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
-	default:
-		return string(data)
-	}
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	return string(utf16.Decode(units))
 }
 
 type jsonParser struct {

@@ -43,7 +43,7 @@ func (r *harness) FindNode(ctx context.Context, _ *gallery.Disk, id chunk.ID) ([
 	view, err := r.other.Repo.Open(ctx, r.other.Live)
 	r.Must(err)
 	defer view.Close()
-	return view.ReadChunk(ctx, id)
+	return view.Node(ctx, id)
 }
 
 func newHarness(t *testing.T) *harness {

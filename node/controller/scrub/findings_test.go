@@ -44,7 +44,7 @@ func (r *harness) readSilently(repos *stores.RepositoryCache, ids []chunk.ID) {
 	}
 	defer view.Release()
 	for _, id := range ids {
-		_, _ = view.ReadChunk(r.T.Context(), id)
+		_, _ = view.Node(r.T.Context(), id)
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 	"loggia/transfer/collect"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
-	"loggia/transfer/scrub"
+	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -219,11 +219,13 @@ func (r *harness) chunks(n int) (out []chunk.ID) {
 	l, err := r.Repos.Open(context.Background(), r.Row())
 	r.Must(err)
 	defer l.Release()
-	all, err := scrub.Relies(context.Background(), l.View, collect.Disk{Root: r.Disks[n].Root, Table: r.Disks[n].Table}, func(id chunk.ID, _ index.Pack) error {
+	walk := repository.Walk{Holder: l.View, Found: func(id chunk.ID, _ index.Location) error {
 		out = append(out, id)
 		return nil
-	})
-	if r.Must(err); !all {
+	}}
+	walk.Lacks = func(chunk.ID, pack.Kind) error { return nil }
+	gaps, err := walk.Run(context.Background(), r.Disks[n].Root, r.Disks[n].Table)
+	if r.Must(err); !gaps.Whole() {
 		r.T.Fatal("a tree cannot be read")
 	}
 	return out

@@ -35,7 +35,7 @@ func TestSamples(t *testing.T) {
 		"sample.gz": stream.Gzip, "sample.zst": stream.Zstd, "sample.bz2": stream.Bzip2, "sample.lz4": stream.LZ4} {
 		t.Run(name, func(t *testing.T) {
 			file, err := os.ReadFile("testdata/" + name)
-			if err != nil || stream.Detect(file[:stream.HeadSize]) != kind {
+			if err != nil || stream.Detect(file) != kind {
 				t.Fatalf("not detected as %s: %v", kind, err)
 			}
 			decompress := func(from ...io.Reader) ([]byte, error) {

@@ -28,9 +28,6 @@ const (
 	LZ4   Kind = "lz4"
 )
 
-// HeadSize is how many leading bytes of a file Detect needs.
-const HeadSize = 18
-
 // Memory limits in bytes. They cover the tools' highest regular compression levels and, for zstd, everything that the
 // tool decompresses without extra flags (--long=27).
 const (
@@ -123,9 +120,6 @@ func (r *Reader) Parts(workers int, memory xz.Memory, use func(at int64, plain i
 	return err
 }
 
-// Packed returns the number of compressed bytes read so far.
-func (r *Reader) Packed() int64 { return r.from.n }
-
 // Close frees the Reader's memory. It does not close the underlying reader.
 func (r *Reader) Close() error {
 	if r.zstd != nil {
@@ -152,16 +146,14 @@ func (r *Reader) classify(err error) error {
 	return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 }
 
-// source counts the bytes read and keeps the first error other than io.EOF.
+// source keeps the first error other than io.EOF.
 type source struct {
 	r   io.Reader
-	n   int64
 	err error
 }
 
 func (s *source) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
-	s.n += int64(n)
 	if err != nil && err != io.EOF && s.err == nil {
 		s.err = err
 	}

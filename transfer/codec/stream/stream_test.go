@@ -28,13 +28,14 @@ func pack(t testing.TB, kind Kind, plain []byte, args ...string) []byte {
 }
 
 func unpack(kind Kind, packed []byte) ([]byte, error) {
-	r, err := NewReader(kind, bytes.NewReader(packed))
+	from := bytes.NewReader(packed)
+	r, err := NewReader(kind, from)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
 	b, err := io.ReadAll(r)
-	if err == nil && r.Packed() != int64(len(packed)) {
+	if err == nil && from.Len() > 0 {
 		return nil, errors.New("not all was read")
 	}
 	return b, err
@@ -62,7 +63,7 @@ func TestTools(t *testing.T) {
 		{Zstd, "-1"}, {Zstd, "-19"}, {Zstd, "--no-check"}, {Zstd, "--long=27"}, {Zstd, "-T2 -B512K"}, {Zstd, "--ultra -22"}, {Zstd, "--no-content-size"},
 	} {
 		packed := pack(t, test.kind, plain, strings.Fields(test.options)...)
-		if kind := Detect(packed[:HeadSize]); kind != test.kind {
+		if kind := Detect(packed); kind != test.kind {
 			t.Errorf("%s %s: detected %q", test.kind, test.options, kind)
 		}
 		if got, err := unpack(test.kind, packed); err != nil || !bytes.Equal(got, plain) {

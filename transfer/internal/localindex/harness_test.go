@@ -1,6 +1,7 @@
 package localindex
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -87,9 +88,10 @@ func (g *rig) write(dir string, packs int, next func() uint64) index.File {
 // publish adds a segment to the store.
 func (g *rig) publish(packs int, next func() uint64) Ref {
 	f := g.write(g.store, packs, next)
-	s, err := index.OpenFile(f.Path)
+	b, err := os.ReadFile(f.Path)
 	g.must(err)
-	g.t.Cleanup(func() { s.Close() })
+	s, err := index.Open(bytes.NewReader(b), f.Size)
+	g.must(err)
 	g.plain[f.ID] = s
 	return Ref{Epoch: 1, ID: f.ID, Size: f.Size, Chunks: int64(f.Chunks)}
 }

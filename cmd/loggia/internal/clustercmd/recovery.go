@@ -65,7 +65,7 @@ for a drill. With or without it, the nodes leave alone a store that the original
 			board.Close()
 			printEnded(env.UI, r)
 		}
-		r, err := node.RestoreWith(o, env.Version, board.Reader("restore", from, from.size), slog.New(slog.DiscardHandler), with)
+		r, err := node.Restore(o, env.Version, board.Reader("restore", from, from.size), slog.New(slog.DiscardHandler), with)
 		board.Close()
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", name, err)

@@ -44,7 +44,7 @@ func packVMDK(ctx context.Context, from string, to *os.File) error {
 	defer disk.Close()
 	workers, release := acquirePackWorkers(ctx, budget.OfProcess())
 	defer release()
-	return diskformat.PackVMDKWith(ctx, to, disk, codec.Deflate{}, workers)
+	return diskformat.PackVMDK(ctx, to, disk, codec.Deflate{}, workers)
 }
 
 // packQCOW2 writes the raw disk at a path as a compressed qcow2.

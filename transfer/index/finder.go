@@ -1,52 +1,13 @@
 package index
 
 import (
-	"errors"
-	"slices"
-
 	"loggia/transfer/chunk"
 	"loggia/transfer/idmap"
 )
 
-// Index looks up chunks. Segment, Memory and Set implement it.
+// Index looks up chunks. Segment and Memory implement it.
 type Index interface {
 	Lookup(chunk.ID) (Location, bool, error)
-}
-
-// Set combines several indexes. It is safe for concurrent use if they are.
-type Set struct {
-	newest []Index
-}
-
-// NewSet returns a Set that searches the indexes in the given order, which should be newest first.
-func NewSet(newest ...Index) *Set { return &Set{newest: newest} }
-
-// After returns a Set that searches the indexes of newer, and then those of s.
-func (s *Set) After(newer *Set) *Set { return NewSet(slices.Concat(newer.newest, s.newest)...) }
-
-// Lookup finds a chunk in the newest index that has it.
-func (s *Set) Lookup(id chunk.ID) (Location, bool, error) {
-	loc, _, ok, err := s.find(id)
-	return loc, ok, err
-}
-
-func (s *Set) find(id chunk.ID) (Location, int, bool, error) {
-	for n, x := range s.newest {
-		if loc, ok, err := x.Lookup(id); ok || err != nil {
-			return loc, n, ok, err
-		}
-	}
-	return Location{}, 0, false, nil
-}
-
-// LookupAll calls found for each id that the set contains, with the id's position in ids and its location. It searches
-// the newest index first. After a hit, it scans that frame and the following ones for the other ids, so adjacent chunks
-// that are requested in storage order cost one lookup in total. Calling Chunks on a result needs no read.
-func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) error {
-	if len(s.newest) == 0 {
-		return nil
-	}
-	return Finder(s.find).LocateAll(ids, func(i int, loc Location, _ Position) error { return found(i, loc) })
 }
 
 // Position identifies a chunk record in a list of segments.
@@ -58,7 +19,9 @@ type Position struct {
 // Finder looks up a chunk in a list of segments, and also returns the index of the segment in that list.
 type Finder func(chunk.ID) (loc Location, segment int, ok bool, err error)
 
-// LocateAll is like Set.LookupAll, and also gives the position of the record that it found.
+// LocateAll calls found for each id that the segments contain, with the id's index in ids, its location and the position
+// of its record. After a hit, it scans that frame and the following ones for the other ids, so adjacent chunks that are
+// requested in storage order cost one lookup in total. Calling Chunks on a result needs no read.
 func (find Finder) LocateAll(ids []chunk.ID, found func(i int, loc Location, at Position) error) error {
 	a := newBatchLookup(ids)
 	for i, id := range ids {
@@ -130,15 +93,4 @@ func (a *batchLookup) reportFrame(n int, loc Location, refs []chunk.Ref, found f
 		at.Chunk++
 	}
 	return some, nil
-}
-
-// Close closes the indexes that have a Close method.
-func (s *Set) Close() error {
-	var errs []error
-	for _, x := range s.newest {
-		if c, ok := x.(interface{ Close() error }); ok {
-			errs = append(errs, c.Close())
-		}
-	}
-	return errors.Join(errs...)
 }
