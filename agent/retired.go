@@ -114,8 +114,8 @@ func (w *worker) inherited() (objects []driver.Object) {
 	return objects
 }
 
-// takeOver records that the inherited objects are no longer current. The caller holds the journal's lock.
-func (w *worker) takeOver(inherited []driver.Object) {
+// retireInherited records that the inherited objects are no longer current. The caller holds the journal's lock.
+func (w *worker) retireInherited(inherited []driver.Object) {
 	for _, other := range w.agent.workers {
 		if other.retired && other.currentName() == w.currentName() &&
 			slices.ContainsFunc(inherited, func(o driver.Object) bool { return o.ID == other.entry.Current }) {

@@ -46,7 +46,7 @@ func (w *worker) switchTo(ctx context.Context, id string) error {
 				return fmt.Errorf("switch to version %s: %w", h.Release.Version, err)
 			}
 			if !h.current || len(inherited) > 0 {
-				w.updateObject(id, func(o *object) { w.markCurrent(o); w.takeOver(inherited) })
+				w.updateObject(id, func(o *object) { w.markCurrent(o); w.retireInherited(inherited) })
 			}
 			if !h.current {
 				w.log.Info("switched", "version", h.Release.Version)

@@ -259,7 +259,7 @@ func (g *gauges) health(view *state.View, emit func(*prometheus.Desc, float64, .
 	for _, r := range view.ReplicasOfRegion(g.region) {
 		switch {
 		case r.Whole():
-		case state.PauseOf(view, r) != nil:
+		case view.PauseOf(r) != nil:
 			incomplete["paused"]++
 		case r.State == gallery.ReplicaFailed || r.Store == "":
 			incomplete["failed"]++

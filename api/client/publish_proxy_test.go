@@ -82,7 +82,7 @@ func TestPullNarrowsAfterARefusal(t *testing.T) {
 		}
 		wire.NewWriter(w).End()
 	}))
-	link := &inflight.Link{}
+	link := &inflight.Path{}
 	for range 3 {
 		defer link.Begin().End()
 	}

@@ -12,7 +12,6 @@ import (
 	"loggia/api/authn"
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/testing/harness/bubble"
@@ -133,7 +132,7 @@ func TestJoinTokenRightsAndLimits(t *testing.T) {
 		f.operator(200, "GET /host-join-tokens", "", `"value":[]`)
 
 		last = f.joinToken(f.operator, 1)
-		other := *state.HostJoinToken(f.Machine.View(), gallery.TokenID(last.ID))
+		other := *f.Machine.View().HostJoinToken(gallery.TokenID(last.ID))
 		other.ID, other.Subscription = gallery.TokenID(uuid.NewString()), gallery.SubscriptionID(uuid.NewString())
 		tenant := gallery.TenantID(uuid.NewString())
 		f.Apply(&command.TenantPut{Tenant: gallery.Tenant{ID: tenant, Name: "other"}})
@@ -144,7 +143,7 @@ func TestJoinTokenRightsAndLimits(t *testing.T) {
 			t.Error("the list has a token of another tenant")
 		}
 		f.Apply(&command.SubscriptionDelete{ID: other.Subscription})
-		if n := len(state.HostJoinTokens(f.Machine.View(), "")); n != 1 {
+		if n := len(f.Machine.View().HostJoinTokens("")); n != 1 {
 			t.Errorf("%d tokens are stored, want 1", n)
 		}
 	})
@@ -154,7 +153,7 @@ func TestJoinTokenFollowsACorrectedClock(t *testing.T) {
 	f := newHostsFixture(t)
 	id := gallery.TokenID(f.joinToken(f.operator, 1).ID)
 	f.Apply(&command.ExpiryResume{Time: time.Now().Add(-48 * time.Hour)})
-	if got := state.HostJoinToken(f.Machine.View(), id).Expires; got.After(time.Now()) {
+	if got := f.Machine.View().HostJoinToken(id).Expires; got.After(time.Now()) {
 		t.Errorf("the token still expires at %s", got)
 	}
 }

@@ -39,7 +39,7 @@ type storeAccess struct {
 	trying   bool // a request is testing it
 	failures int  // failures since the last request that read all its ranges
 	until    time.Time
-	link     *inflight.Link // sizes the readers of long responses; nil before the first
+	link     *inflight.Path // sizes the readers of long responses; nil before the first
 }
 
 func newDirectReads() *directReads {
@@ -99,12 +99,12 @@ func (p *directReads) ready(n gallery.NodeID) *storeAccess {
 }
 
 // link returns the link to the store of a node for which begin has been called.
-func (p *directReads) link(n gallery.NodeID, b *budget.Budget, floor int) *inflight.Link {
+func (p *directReads) link(n gallery.NodeID, b *budget.Budget, floor int) *inflight.Path {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.of[n]
 	if w.link == nil {
-		w.link = b.NewLink(floor)
+		w.link = b.NewPath(floor)
 	}
 	return w.link
 }

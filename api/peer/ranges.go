@@ -35,7 +35,7 @@ type rangeReader struct {
 	from *ranged.Client
 	ends time.Time // expiry of the URLs
 
-	link   *inflight.Link // nil keeps the number of readers at floor
+	link   *inflight.Path // nil keeps the number of readers at floor
 	floor  int
 	others sync.WaitGroup // the readers other than the caller
 
@@ -89,7 +89,7 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 //
 // The frames that fit in a buffer of the usual size fill only 3 of the 8 lanes that SHA-256 hashes in parallel. With few
 // cores, planReaders therefore divides the same memory into half as many buffers, and replaces a.room.
-func (a *frameRequest) planReaders() (floor int, link *inflight.Link) {
+func (a *frameRequest) planReaders() (floor int, link *inflight.Path) {
 	var size int64
 	for _, x := range a.ranges {
 		size += x.Length()

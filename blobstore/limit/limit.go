@@ -52,8 +52,8 @@ func New(o Options) *Limiter {
 	}
 	most := o.Budget.Connections(o.Requests)
 	l := &Limiter{
-		reads:    &window{most: most, link: o.Budget.NewLink(inflight.Usual)},
-		writes:   &window{most: most, link: o.Budget.NewLink(usualWrites)},
+		reads:    &window{most: most, link: o.Budget.NewPath(inflight.Usual)},
+		writes:   &window{most: most, link: o.Budget.NewPath(usualWrites)},
 		upload:   newBucket(0, burst, nil),
 		download: newBucket(0, burst, nil),
 		requests: newBucket(0, 1, nil),

@@ -42,9 +42,9 @@ func Pace(next blobstore.Store, r Rates) blobstore.Store {
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
-// Links returns the network measurements for reads and for writes of the Limiter that limits the concurrency of s, or
+// Paths returns the network measurements for reads and for writes of the Limiter that limits the concurrency of s, or
 // of a store that s wraps. Both are nil if there is no such Limiter.
-func Links(s blobstore.Store) (reads, writes *inflight.Link) {
+func Paths(s blobstore.Store) (reads, writes *inflight.Path) {
 	for {
 		if limited, ok := s.(*Store); ok && limited.l.reads != nil {
 			return limited.l.reads.link, limited.l.writes.link

@@ -22,7 +22,7 @@ const (
 // requests the store accepts at once. A window is safe for concurrent use.
 type window struct {
 	most int
-	link *inflight.Link
+	link *inflight.Path
 
 	mu       sync.Mutex
 	inFlight int

@@ -69,7 +69,7 @@ func TestLinkFollowsTheStore(t *testing.T) {
 	for servers, wide := range map[int]bool{2: false, 64: true} {
 		bubble.Test(t, func(t *testing.T) {
 			store := NewStore(newService(0, 50*time.Millisecond, servers, 0), New(Options{}))
-			_, link := Links(store)
+			_, link := Paths(store)
 			window := inflight.NewWindow(link, usualWrites, nil)
 			data := make([]byte, 1<<20)
 			var puts sync.WaitGroup

@@ -19,12 +19,12 @@ const linkLife = 15 * time.Minute
 // links tests that a presigned URL grants its signed range and no other. If the service accepts another range,
 // presigned URLs are never issued for this store.
 func (p *prober) links(ctx context.Context) error {
-	l, ok := p.bare.(blobstore.Linker)
+	l, ok := p.bare.(blobstore.Presigner)
 	if !ok {
 		return nil
 	}
 	off, n := int64(100), int64(50)
-	made, err := l.Link(ctx, p.prefix+"object", off, n, linkLife)
+	made, err := l.Presign(ctx, p.prefix+"object", off, n, linkLife)
 	if err != nil {
 		return p.unable(ctx, err)
 	}
@@ -47,7 +47,7 @@ func (p *prober) links(ctx context.Context) error {
 }
 
 // follow reads a range with retries. It returns ranged.ErrRefused only if the store has judged the request.
-func (p *prober) follow(ctx context.Context, c *ranged.Client, l blobstore.Link, off, n int64) ([]byte, error) {
+func (p *prober) follow(ctx context.Context, c *ranged.Client, l blobstore.PresignedURL, off, n int64) ([]byte, error) {
 	var data []byte
 	var refusal error
 	err := p.trials.Do(ctx, "get", p.prefix+"object", func() (err error) {
@@ -67,7 +67,7 @@ func (p *prober) follow(ctx context.Context, c *ranged.Client, l blobstore.Link,
 	return data, errors.Join(err, refusal)
 }
 
-func readLink(ctx context.Context, c *ranged.Client, l blobstore.Link, off, n int64) ([]byte, error) {
+func readLink(ctx context.Context, c *ranged.Client, l blobstore.PresignedURL, off, n int64) ([]byte, error) {
 	body, err := c.Get(ctx, l.Path, off, n)
 	if err != nil {
 		return nil, err

@@ -20,8 +20,8 @@ type presigningStore struct {
 	url string
 }
 
-func (l presigningStore) Link(_ context.Context, key string, _, _ int64, _ time.Duration) (blobstore.Link, error) {
-	return blobstore.Link{Origin: l.url, Path: "/" + key}, nil
+func (l presigningStore) Presign(_ context.Context, key string, _, _ int64, _ time.Duration) (blobstore.PresignedURL, error) {
+	return blobstore.PresignedURL{Origin: l.url, Path: "/" + key}, nil
 }
 
 // Presigned URLs must be disabled for a service that serves a range other than the signed one.

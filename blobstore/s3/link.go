@@ -10,24 +10,24 @@ import (
 	"loggia/blobstore"
 )
 
-// Link implements blobstore.Linker with a presigned GET that signs the Range header. It sends no request, except once
+// Presign implements blobstore.Presigner with a presigned GET that signs the Range header. It sends no request, except once
 // on AWS to find the bucket's region.
-func (s *Store) Link(ctx context.Context, key string, off, n int64, life time.Duration) (blobstore.Link, error) {
+func (s *Store) Presign(ctx context.Context, key string, off, n int64, life time.Duration) (blobstore.PresignedURL, error) {
 	if err := begin(ctx, "link", key); err != nil {
-		return blobstore.Link{}, err
+		return blobstore.PresignedURL{}, err
 	}
 	if off < 0 || n < 1 || off > blobstore.MaxObject-n {
-		return blobstore.Link{}, fmt.Errorf("s3 link %s: %w: %d bytes at %d", key, blobstore.ErrRange, n, off)
+		return blobstore.PresignedURL{}, fmt.Errorf("s3 link %s: %w: %d bytes at %d", key, blobstore.ErrRange, n, off)
 	}
-	if life < time.Second || life > blobstore.MaxLinkLife {
-		return blobstore.Link{}, fmt.Errorf("s3 presign %s: lifetime %v must be from 1s to %v", key, life, blobstore.MaxLinkLife)
+	if life < time.Second || life > blobstore.MaxPresignedLife {
+		return blobstore.PresignedURL{}, fmt.Errorf("s3 presign %s: lifetime %v must be from 1s to %v", key, life, blobstore.MaxPresignedLife)
 	}
 	signed := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", off, off+n-1)}}
 	u, err := s.presign(ctx, key, life, signed)
 	if err != nil {
-		return blobstore.Link{}, wrap(ctx, "link", key, err)
+		return blobstore.PresignedURL{}, wrap(ctx, "link", key, err)
 	}
-	return blobstore.Link{Origin: u.Scheme + "://" + u.Host, Path: u.RequestURI(), CA: s.ca}, nil
+	return blobstore.PresignedURL{Origin: u.Scheme + "://" + u.Host, Path: u.RequestURI(), CA: s.ca}, nil
 }
 
 // certificates returns only the certificates of a PEM file, dropping any other content such as keys.

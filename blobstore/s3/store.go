@@ -17,7 +17,7 @@ import (
 )
 
 // Store is a blobstore.Store in one bucket. It also is a Copier, a ChecksumPutter, a
-// ConditionalPutter, a Clock, an Expirer, an Advisor and a Linker.
+// ConditionalPutter, a Clock, an Expirer, an Advisor and a Presigner.
 type Store struct {
 	o         Options
 	core      minio.Core

@@ -17,7 +17,7 @@ import (
 
 // testLinks checks that a presigned URL grants only one range of one object, until it expires.
 func testLinks(t *testing.T, s blobstore.Store) {
-	l, ok := blobstore.LinkerOf(s)
+	l, ok := blobstore.PresignerOf(s)
 	if !ok {
 		return
 	}
@@ -34,9 +34,9 @@ func testLinks(t *testing.T, s blobstore.Store) {
 	wantContent(t, s, "a/linked", data)
 }
 
-func link(t *testing.T, l blobstore.Linker, key string, off, n int64, life time.Duration) blobstore.Link {
+func link(t *testing.T, l blobstore.Presigner, key string, off, n int64, life time.Duration) blobstore.PresignedURL {
 	t.Helper()
-	made, err := l.Link(within(t), key, off, n, life)
+	made, err := l.Presign(within(t), key, off, n, life)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func link(t *testing.T, l blobstore.Linker, key string, off, n int64, life time.
 	return made
 }
 
-func linkedRange(t *testing.T, l blobstore.Linker, data []byte) {
+func linkedRange(t *testing.T, l blobstore.Presigner, data []byte) {
 	for _, r := range [][2]int64{{0, 1}, {0, int64(len(data))}, {1000, 1 << 20}, {int64(len(data)) - 5, 5}} {
 		made := link(t, l, "a/linked", r[0], r[1], time.Minute)
 		c, err := ranged.New(ranged.Options{Origin: made.Origin, CA: made.CA})
@@ -71,7 +71,7 @@ func linkedRange(t *testing.T, l blobstore.Linker, data []byte) {
 }
 
 // nothingElse checks that each modification of a valid request is rejected.
-func nothingElse(t *testing.T, l blobstore.Linker) {
+func nothingElse(t *testing.T, l blobstore.Presigner) {
 	made := link(t, l, "a/linked", 100, 50, time.Minute)
 	for name, change := range map[string]func(*http.Request){
 		"other range":    func(r *http.Request) { r.Header.Set("Range", "bytes=100-150") },
@@ -110,7 +110,7 @@ func nothingElse(t *testing.T, l blobstore.Linker) {
 }
 
 // follow sends the valid request for a presigned URL, after modifying it with change.
-func follow(t *testing.T, l blobstore.Link, change func(*http.Request)) *http.Response {
+func follow(t *testing.T, l blobstore.PresignedURL, change func(*http.Request)) *http.Response {
 	t.Helper()
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(l.CA)
@@ -130,7 +130,7 @@ func follow(t *testing.T, l blobstore.Link, change func(*http.Request)) *http.Re
 	return resp
 }
 
-func linkExpires(t *testing.T, l blobstore.Linker) {
+func linkExpires(t *testing.T, l blobstore.Presigner) {
 	made := link(t, l, "a/linked", 100, 50, time.Second)
 	deadline := time.Now().Add(callTimeout)
 	for follow(t, made, func(*http.Request) {}).StatusCode == http.StatusPartialContent {
@@ -140,16 +140,16 @@ func linkExpires(t *testing.T, l blobstore.Linker) {
 	}
 }
 
-func refusedLinks(t *testing.T, l blobstore.Linker) {
+func refusedLinks(t *testing.T, l blobstore.Presigner) {
 	for _, r := range [][2]int64{{-1, 10}, {0, 0}, {0, -1}, {0, blobstore.MaxObject + 1}, {1, blobstore.MaxObject}, {1 << 62, 1 << 62}} {
-		_, err := l.Link(within(t), "a/linked", r[0], r[1], time.Minute)
+		_, err := l.Presign(within(t), "a/linked", r[0], r[1], time.Minute)
 		wantError(t, fmt.Sprintf("link to %d bytes at %d", r[1], r[0]), err, blobstore.ErrRange)
 	}
-	for _, life := range []time.Duration{0, -time.Second, time.Millisecond, blobstore.MaxLinkLife + 1} {
-		if _, err := l.Link(within(t), "a/linked", 0, 1, life); err == nil {
+	for _, life := range []time.Duration{0, -time.Second, time.Millisecond, blobstore.MaxPresignedLife + 1} {
+		if _, err := l.Presign(within(t), "a/linked", 0, 1, life); err == nil {
 			t.Errorf("a link for %v", life)
 		}
 	}
-	_, err := l.Link(within(t), "../a", 0, 1, time.Minute)
+	_, err := l.Presign(within(t), "../a", 0, 1, time.Minute)
 	wantError(t, "link to ../a", err, blobstore.ErrInvalidKey)
 }

@@ -88,7 +88,7 @@ func (c *DownloadReport) Check() error {
 	return nil
 }
 
-// BootHintPut sets the boot hint of one disk of a version. It fails as state.CheckBootHint does.
+// BootHintPut sets the boot hint of one disk of a version. It fails as View.CheckBootHint does.
 type BootHintPut struct {
 	Version gallery.VersionRef `cbor:"1,keyasint"`
 	LUN     int                `cbor:"2,keyasint"`

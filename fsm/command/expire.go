@@ -56,7 +56,7 @@ func (*ExpireOperations) Kind() Kind { return KindExpireOperations }
 
 func (*ExpireOperations) Check() error { return nil }
 
-// ExpireTokens deletes the access and join tokens that state.ExpiredTokens returns. It does nothing while expiry is held.
+// ExpireTokens deletes the access and join tokens that View.ExpiredTokens returns. It does nothing while expiry is held.
 // Its result is *Expired.
 type ExpireTokens struct{}
 

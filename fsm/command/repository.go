@@ -288,7 +288,7 @@ func (c *RepositoryFound) Check() error {
 
 // RepositoryRemove reports that the store has listed no object of a repository under the given lease. It removes the
 // repository from the state, with that lease, its tombstones and its lease history. It fails with ErrStaleClaim, and with
-// ErrInUse unless state.RepositoryUnused holds.
+// ErrInUse unless View.RepositoryUnused holds.
 type RepositoryRemove struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	Claim      uint64                `cbor:"2,keyasint"`

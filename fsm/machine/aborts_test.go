@@ -75,10 +75,10 @@ func TestRetentionAndNewSitesFollowTheLatestThatSkips(t *testing.T) {
 			t.Errorf("1.0.%d: got %+v, want %s", patch, d, want)
 		}
 	}
-	if needs := state.VersionNeeds(v, v.Image(debian), "b", r.now); needs[1].Needed == "" || needs[1].Rank != 1 {
+	if needs := v.VersionNeeds(v.Image(debian), "b", r.now); needs[1].Needed == "" || needs[1].Rank != 1 {
 		t.Errorf("a new site does not need 1.0.2: %+v", needs)
 	}
-	if !state.ExcludedInEffect(v, v.Version(versionRef(3)), "a", state.Consumer) {
+	if !v.ExcludedInEffect(v.Version(versionRef(3)), "a", state.Consumer) {
 		t.Error("consumers are not told that latest skips 1.0.3")
 	}
 }

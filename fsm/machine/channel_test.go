@@ -297,7 +297,7 @@ func TestRetentionSparesArrivingRollbackTarget(t *testing.T) {
 
 	definition := *r.m.View().Image(debian)
 	definition.Retention = policy
-	need := state.VersionNeeds(r.m.View(), &definition, "b", r.now)[3]
+	need := r.m.View().VersionNeeds(&definition, "b", r.now)[3]
 	if got := fmt.Sprintf("%+v", need); got != "{Version:1.0.1 Rank:4 Needed:rollback target of channel stable RollbackFrom:[1.0.2] Removed:}" {
 		t.Errorf("for b: %s", got)
 	}

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/feature"
@@ -17,7 +16,7 @@ func (r *harness) readBack(k gallery.ReplicaKey) *command.ReplicaReadBack {
 
 func (r *harness) wantKept(n int) {
 	r.t.Helper()
-	if kept := state.Custody(r.m.View()).Kept(); len(kept) != n {
+	if kept := r.m.View().KeptCopies(); len(kept) != n {
 		r.t.Fatalf("%d copies are kept, want %d", len(kept), n)
 	}
 }
@@ -49,7 +48,7 @@ func TestRemovedReplicaIsKeptUntilAReadBack(t *testing.T) {
 
 	r.do(&command.ReplicaDamaged{Replica: a, Store: store(1)})
 	r.refuse(gallery.ErrConflict, r.readBack(a))
-	if w := state.Custody(r.m.View()).Witness(disk(1)); w != nil {
+	if w := r.m.View().ReplicaToReadBack(disk(1)); w != nil {
 		t.Errorf("the damaged replica %s is the witness", w.Key)
 	}
 	r.refuse(gallery.ErrInUse, &command.StoreRemove{ID: store(2), Lost: true, KeepLastCopies: true})
@@ -103,7 +102,7 @@ func TestUpgradeKeepsUndeletedCopies(t *testing.T) {
 	a, _ := twoReplicas(r)
 	r.leaveRegionB()
 	r.wantKept(0)
-	if h := state.Custody(r.m.View()).Leases(r.m.View().Replica(a).Repository()); len(h.Leases) > 0 {
+	if h := r.m.View().LeaseHistory(r.m.View().Replica(a).Repository()); len(h.Leases) > 0 {
 		t.Errorf("an older cluster has a lease history: %+v", h)
 	}
 	r.do(&command.ClusterSetVersion{Version: feature.KeptCopies})
@@ -118,11 +117,11 @@ func TestLeaseHistoryIsBounded(t *testing.T) {
 	r.bootstrap("a")
 	uploaded := key(r.publish(1, 1), "a", 1)
 	k := r.m.View().Replica(uploaded).Repository()
-	upload := state.Custody(r.m.View()).Leases(k).Leases[0]
+	upload := r.m.View().LeaseHistory(k).Leases[0]
 	for range gallery.MaxLeaseHistory {
 		r.do(&command.RepositoryClaim{Repository: k, Node: node(1), Lease: lease})
 	}
-	h := state.Custody(r.m.View()).Leases(k)
+	h := r.m.View().LeaseHistory(k)
 	if upload.Collection || h.Since != upload.Epoch || len(h.Leases) != gallery.MaxLeaseHistory || !h.Leases[0].Collection {
 		t.Errorf("after the upload %+v: %d leases since %d", upload, len(h.Leases), h.Since)
 	}
@@ -197,7 +196,7 @@ func leavingRegion(t *testing.T, clusterVersion uint32) (r *harness, remaining g
 
 func (r *harness) wantReadBacks(n int) {
 	r.t.Helper()
-	if got := state.Custody(r.m.View()).ReadBacks(); len(got) != n {
+	if got := r.m.View().ReadBacks(); len(got) != n {
 		r.t.Fatalf("read-backs are requested for %v, want %d disks", got, n)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 )
@@ -31,7 +30,7 @@ func TestExpiredTokenStaysWhileSomethingActsWithItsRights(t *testing.T) {
 		t.Helper()
 		r.do(&command.ExpireTokens{})
 		v := r.m.View()
-		if a, j := len(v.AccessTokens()), len(state.HostJoinTokens(v, "")); a != access || j != joins || v.AccessToken(token(1)) == nil {
+		if a, j := len(v.AccessTokens()), len(v.HostJoinTokens("")); a != access || j != joins || v.AccessToken(token(1)) == nil {
 			t.Errorf("%s: %d access and %d join tokens are left, want %d and %d", when, a, j, access, joins)
 		}
 	}
@@ -50,7 +49,7 @@ func TestLeaseHistoryEndsWithItsStore(t *testing.T) {
 		r.do(&command.RepositoryClaim{Repository: k, Node: node(2), Lease: lease})
 		r.do(&command.NodeRemove{ID: node(2)})
 		r.do(&command.RegionRemove{Region: "b"})
-		if got := len(state.Custody(r.m.View()).Leases(k).Leases); got != want {
+		if got := len(r.m.View().LeaseHistory(k).Leases); got != want {
 			t.Errorf("cluster version %d: %d leases are left, want %d", clusterVersion, got, want)
 		}
 	}

@@ -143,7 +143,7 @@ func (c *chaos) checkReplica(before, after *state.View, r *gallery.Replica) {
 	if r.Claim == nil {
 		return
 	}
-	if was := before.Replica(r.Key); was != nil && state.PauseOf(before, was) != nil && state.PauseOf(after, r) != nil {
+	if was := before.Replica(r.Key); was != nil && before.PauseOf(was) != nil && after.PauseOf(r) != nil {
 		c.must(was.Claim != nil && was.Claim.Epoch == r.Claim.Epoch, "%s was claimed while it is paused", r.Key)
 	}
 	n := after.Node(r.Claim.Node)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -184,7 +183,7 @@ func TestMirrorKeepsRevokedContentOut(t *testing.T) {
 				r.offer(100+n, 100+n)
 				remove(r, r.last())
 			}
-			if n := len(state.BuildHistory(r.m.View(), r.image).Builds); n != gallery.MaxKnownBuilds+1 {
+			if n := len(r.m.View().BuildHistory(r.image).Builds); n != gallery.MaxKnownBuilds+1 {
 				r.t.Errorf("the history has %d builds", n)
 			}
 		},
@@ -199,7 +198,7 @@ func TestMirrorKeepsRevokedContentOut(t *testing.T) {
 			for checksum := 1; checksum <= 2*gallery.MaxBuildSources; checksum++ {
 				r.offer(checksum, 1)
 				r.wantVersions(before)
-				if offered := *r.status().Offered; offered != revoked.Version || !state.BuildRevoked(r.m.View(), revoked) {
+				if offered := *r.status().Offered; offered != revoked.Version || !r.m.View().BuildRevoked(revoked) {
 					t.Fatalf("the source is identified as version %s", offered)
 				}
 				r.recreate()
@@ -242,7 +241,7 @@ func TestNewMirrorFillsEmptyImage(t *testing.T) {
 	r.offer(1, 1)
 	r.wantVersions(1)
 	r.do(&command.VersionDelete{Ref: r.last()})
-	if r.do(&command.ImageDelete{Ref: r.image}); state.BuildHistory(r.m.View(), r.image) != nil {
+	if r.do(&command.ImageDelete{Ref: r.image}); r.m.View().BuildHistory(r.image) != nil {
 		t.Error("the history outlives its image")
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 )
@@ -56,7 +55,7 @@ func TestMovesAndFailedRolloutsHaveAuthors(t *testing.T) {
 
 	v := r.m.View()
 	wantMoves(t, v.Channel(debian, "stable").History, "set 1.0.1 alice first", "revoke 1.0.1 alice does not boot")
-	wantMoves(t, state.Rollouts(v).Of(debian, "stable").Setbacks, "start 1.0.2 ci nightly", "halt 1.0.2 failures",
+	wantMoves(t, v.Rollout(debian, "stable").Setbacks, "start 1.0.2 ci nightly", "halt 1.0.2 failures",
 		"abort 1.0.2 rollback bob breaks VPN", "start 1.0.3 ci retry", "abort 1.0.3 move bob fixed the VPN")
 
 	r.do(&command.RolloutAdvance{Of: stable})

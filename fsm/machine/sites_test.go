@@ -67,7 +67,7 @@ func TestSpreadMovesLikeADrain(t *testing.T) {
 	r.replicate(1, k.Move(), 1)
 	r.do(&command.RegionSpread{Region: "a", Cancel: true})
 	r.wantPlaced(k, store(7), gallery.ReplicaCompleted)
-	if len(state.Custody(r.m.View()).KeptInStore(store(1))) != 1 {
+	if len(r.m.View().KeptCopiesInStore(store(1))) != 1 {
 		t.Error("the old data is not kept for a read-back")
 	}
 

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -13,7 +12,7 @@ func TestUndoRecordsItsIndex(t *testing.T) {
 	undo := &command.VersionRevoke{Ref: versionRef(2), Undo: true}
 	want := func(step string, index uint64) {
 		t.Helper()
-		if got := state.RevocationUndone(r.m.View(), versionRef(2)); got != index {
+		if got := r.m.View().RevocationUndone(versionRef(2)); got != index {
 			t.Errorf("after %s: undone at %d, want %d", step, got, index)
 		}
 	}

@@ -25,13 +25,13 @@ type HostAssignment struct {
 
 // Assign returns the assignment of a host, or that of everyone else if host is nil. recent is the report of the host's present
 // request, or nil. It replaces the stored one, which a restore may have set back.
-func Assign(v *View, host *gallery.Host, f Followed, recent []gallery.HostImage) HostAssignment {
+func (v *View) Assign(host *gallery.Host, f Followed, recent []gallery.HostImage) HostAssignment {
 	a := pinOf(host, f)
 	if host == nil || f.Audience != Owner || f.Selector.Channel == "" {
 		return a
 	}
-	r := Rollouts(v).Of(f.Image, f.Selector.Channel)
-	if !r.Active() || Rollouts(v).Member(r, host.ID) == nil {
+	r := v.Rollout(f.Image, f.Selector.Channel)
+	if !r.Active() || v.RolloutMember(r, host.ID) == nil {
 		return a
 	}
 	a.offered = r.State == gallery.RolloutRunning
@@ -56,14 +56,14 @@ func stoppedOffer(v *View, r *gallery.Rollout, host *gallery.Host, recent []gall
 	if recent == nil {
 		images = v.HostStatus(host.Ref).Images
 	}
-	retried := Rollouts(v).Member(r, host.ID).Failed && host.Retry > r.ID // a retry clears the error
+	retried := v.RolloutMember(r, host.ID).Failed && host.Retry > r.ID // a retry clears the error
 	for _, i := range images {
 		switch begun := i.Target == version && i.Window == ""; {
 		case !strings.EqualFold(i.Follow, r.String()):
 		case i.Current == version, begun && (r.Cause == gallery.RolloutByRequest || i.Error != "" || retried):
 			return true, false
 		case begun && recent != nil && i.Check != "": // only a poll conveys a hold, and agents up to 0.5.0 would ignore it
-			held = i.Current != "" && !HeldRevoked(v, r.Image, i.CurrentVersion())
+			held = i.Current != "" && !v.HeldRevoked(r.Image, i.CurrentVersion())
 		}
 	}
 	return held, held
@@ -116,7 +116,7 @@ func (a HostAssignment) Resolve(v *View, region gallery.RegionName) (*gallery.Im
 }
 
 // PinnedHosts returns the hosts that have a pin for an image.
-func PinnedHosts(v *View, image gallery.ImageRef) []*gallery.Host {
+func (v *View) PinnedHosts(image gallery.ImageRef) []*gallery.Host {
 	return list(v, hosts, "pinned", imageKey(image))
 }
 

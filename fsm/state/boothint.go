@@ -20,7 +20,7 @@ func (v *View) BootHints(ref gallery.VersionRef) []*gallery.BootHint {
 
 // CheckBootHint reports whether a hint can be stored. It returns ErrNotFound without the version, ErrConflict if that
 // has no disk with the hint's LUN and root, and ErrQuota if the subscription or the cluster has no room.
-func CheckBootHint(v *View, hint *gallery.BootHint) error {
+func (v *View) CheckBootHint(hint *gallery.BootHint) error {
 	refuse := func(kind gallery.Kind, format string, args ...any) error {
 		return &gallery.Error{Kind: kind, Resource: hint.Version.String(), Message: fmt.Sprintf(format, args...)}
 	}

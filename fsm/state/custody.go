@@ -28,51 +28,47 @@ func diskToReadBack(d *gallery.Disk) []byte {
 	return key(d.ID)
 }
 
-// CustodyQueries has the queries that decide whether stored data may be deleted. Most concern kept copies. A kept copy
-// is the data of a removed replica, which stays in its store until a remaining replica has been read in full and
-// verified. That read is called a read-back.
-type CustodyQueries struct{ view *View }
+// The queries in this file decide whether stored data may be deleted. Most concern kept copies. A kept copy is the data
+// of a removed replica, which stays in its store until a remaining replica has been read in full and verified. That read
+// is called a read-back.
 
-// Custody returns the queries about kept copies and the leases of repositories.
-func Custody(v *View) CustodyQueries { return CustodyQueries{v} }
+// KeptCopies returns the tombstones of all kept copies, by disk.
+func (v *View) KeptCopies() []*gallery.Tombstone { return list(v, tombstones, "kept", nil) }
 
-// Kept returns the tombstones of all kept copies, by disk.
-func (q CustodyQueries) Kept() []*gallery.Tombstone { return list(q.view, tombstones, "kept", nil) }
-
-// KeptOfDisk returns the tombstones of a disk's kept copies.
-func (q CustodyQueries) KeptOfDisk(id gallery.DiskID) []*gallery.Tombstone {
-	return list(q.view, tombstones, "kept", key(id))
+// KeptCopiesOfDisk returns the tombstones of a disk's kept copies.
+func (v *View) KeptCopiesOfDisk(id gallery.DiskID) []*gallery.Tombstone {
+	return list(v, tombstones, "kept", key(id))
 }
 
-// KeptInStore returns the tombstones of a store's kept copies.
-func (q CustodyQueries) KeptInStore(id gallery.StoreID) []*gallery.Tombstone {
-	return slices.DeleteFunc(q.Kept(), func(t *gallery.Tombstone) bool { return t.Repository.Store != id })
+// KeptCopiesInStore returns the tombstones of a store's kept copies.
+func (v *View) KeptCopiesInStore(id gallery.StoreID) []*gallery.Tombstone {
+	return slices.DeleteFunc(v.KeptCopies(), func(t *gallery.Tombstone) bool { return t.Repository.Store != id })
 }
 
-// Released returns the tombstones of the copies that a repository's current or next collection deletes in favor of a
+// ReleasedCopies returns the tombstones of the copies that a repository's current or next collection deletes in favor of a
 // replica elsewhere. It omits disks with a damaged replica, whose chunks a collection keeps anyway, and those whose new
 // replica waits for the space in this store. Apply depends on the result.
-func (q CustodyQueries) Released(k gallery.RepositoryKey) []*gallery.Tombstone {
-	condemned := q.view.Repository(k).Condemned
+func (v *View) ReleasedCopies(k gallery.RepositoryKey) []*gallery.Tombstone {
+	condemned := v.Repository(k).Condemned
 	exempt := func(r *gallery.Replica) bool {
-		return r.Damaged() || r.Store == k.Store && r.Reason == gallery.ReasonStoreFull && q.Witness(r.Key.Disk) == nil
+		return r.Damaged() || r.Store == k.Store && r.Reason == gallery.ReasonStoreFull && v.ReplicaToReadBack(r.Key.Disk) == nil
 	}
-	return slices.DeleteFunc(q.view.Tombstones(k), func(t *gallery.Tombstone) bool {
+	return slices.DeleteFunc(v.Tombstones(k), func(t *gallery.Tombstone) bool {
 		afterMark := condemned != nil && t.Index > condemned.Epoch
 		if t.Kept || t.Root.IsZero() || afterMark {
 			return true
 		}
-		replicas := q.view.ReplicasOfDisk(t.Disk)
-		return !slices.ContainsFunc(replicas, (*gallery.Replica).Whole) || slices.ContainsFunc(replicas, exempt) || q.Holds(k, t.Disk)
+		replicas := v.ReplicasOfDisk(t.Disk)
+		return !slices.ContainsFunc(replicas, (*gallery.Replica).Whole) || slices.ContainsFunc(replicas, exempt) || v.RepositoryHolds(k, t.Disk)
 	})
 }
 
 // AwaitingSweep returns a disk's Released copies that a pending deletion list may include.
-func (q CustodyQueries) AwaitingSweep(id gallery.DiskID) (out []*gallery.Tombstone) {
-	for _, s := range q.view.Stores("") {
-		for _, r := range q.view.RepositoriesOfStore(s.ID) {
+func (v *View) AwaitingSweep(id gallery.DiskID) (out []*gallery.Tombstone) {
+	for _, s := range v.Stores("") {
+		for _, r := range v.RepositoriesOfStore(s.ID) {
 			if r.Condemned != nil {
-				out = append(out, slices.DeleteFunc(q.Released(r.Key), func(t *gallery.Tombstone) bool { return t.Disk != id })...)
+				out = append(out, slices.DeleteFunc(v.ReleasedCopies(r.Key), func(t *gallery.Tombstone) bool { return t.Disk != id })...)
 			}
 		}
 	}
@@ -80,21 +76,21 @@ func (q CustodyQueries) AwaitingSweep(id gallery.DiskID) (out []*gallery.Tombsto
 }
 
 // ReadBacks returns the disks that wait for a read-back, each with the log index after which it must begin.
-func (q CustodyQueries) ReadBacks() map[gallery.DiskID]uint64 {
+func (v *View) ReadBacks() map[gallery.DiskID]uint64 {
 	requested := map[gallery.DiskID]uint64{}
-	for _, d := range list(q.view, disks, "readBack", nil) {
+	for _, d := range list(v, disks, "readBack", nil) {
 		requested[d.ID] = d.ReadBackAfter
 	}
-	for _, t := range q.Kept() {
+	for _, t := range v.KeptCopies() {
 		requested[t.Disk] = max(requested[t.Disk], t.Index)
 	}
 	return requested
 }
 
-// WithContent iterates over the disks of a domain that have the given root.
-func (q CustodyQueries) WithContent(domain gallery.Domain, root digest.Digest) iter.Seq[*gallery.Disk] {
+// DisksWithContent iterates over the disks of a domain that have the given root.
+func (v *View) DisksWithContent(domain gallery.Domain, root digest.Digest) iter.Seq[*gallery.Disk] {
 	return func(yield func(*gallery.Disk) bool) {
-		for row := range q.view.iterate(disks.name, "content", diskContent(&gallery.Disk{Domain: domain, Root: root}), false) {
+		for row := range v.iterate(disks.name, "content", diskContent(&gallery.Disk{Domain: domain, Root: root}), false) {
 			if !yield(row.(*gallery.Disk)) {
 				return
 			}
@@ -102,25 +98,25 @@ func (q CustodyQueries) WithContent(domain gallery.Domain, root digest.Digest) i
 	}
 }
 
-// Holds reports whether a repository has a disk as a replica that is or was complete, or as a kept copy of one.
-func (q CustodyQueries) Holds(k gallery.RepositoryKey, id gallery.DiskID) bool {
+// RepositoryHolds reports whether a repository has a disk as a replica that is or was complete, or as a kept copy of one.
+func (v *View) RepositoryHolds(k gallery.RepositoryKey, id gallery.DiskID) bool {
 	replica := func(r *gallery.Replica) bool { return r.Repository() == k && (r.Whole() || r.Remains()) }
 	kept := func(t *gallery.Tombstone) bool { return t.Repository == k && !t.Root.IsZero() }
-	return slices.ContainsFunc(q.view.ReplicasOfDisk(id), replica) || slices.ContainsFunc(q.KeptOfDisk(id), kept)
+	return slices.ContainsFunc(v.ReplicasOfDisk(id), replica) || slices.ContainsFunc(v.KeptCopiesOfDisk(id), kept)
 }
 
-// Witness returns the replica that is read back to release a disk's kept copies, or nil if none is healthy. It avoids
+// ReplicaToReadBack returns the replica that is read back to release a disk's kept copies, or nil if none is healthy. It avoids
 // repositories whose last scrub failed, and stores that are draining.
-func (q CustodyQueries) Witness(id gallery.DiskID) *gallery.Replica {
-	healthy := slices.DeleteFunc(q.view.ReplicasOfDisk(id), func(r *gallery.Replica) bool { return q.view.Standing(r) != Good })
+func (v *View) ReplicaToReadBack(id gallery.DiskID) *gallery.Replica {
+	healthy := slices.DeleteFunc(v.ReplicasOfDisk(id), func(r *gallery.Replica) bool { return v.Standing(r) != Good })
 	if len(healthy) == 0 {
 		return nil
 	}
 	rank := func(r *gallery.Replica) int {
-		if last := q.view.Repository(r.Repository()).Checked; last != nil && last.Failed {
+		if last := v.Repository(r.Repository()).Checked; last != nil && last.Failed {
 			return 2
 		}
-		if q.view.Store(r.Store).Draining {
+		if v.Store(r.Store).Draining {
 			return 1
 		}
 		return 0
@@ -128,9 +124,9 @@ func (q CustodyQueries) Witness(id gallery.DiskID) *gallery.Replica {
 	return slices.MinFunc(healthy, func(a, b *gallery.Replica) int { return cmp.Compare(rank(a), rank(b)) })
 }
 
-// Leases returns a repository's lease history, which is empty if it has no row.
-func (q CustodyQueries) Leases(k gallery.RepositoryKey) *gallery.LeaseHistory {
-	return cmp.Or(find(q.view, leaseHistories, repositoryKey(k)), &gallery.LeaseHistory{Repository: k})
+// LeaseHistory returns a repository's lease history, which is empty if it has no row.
+func (v *View) LeaseHistory(k gallery.RepositoryKey) *gallery.LeaseHistory {
+	return cmp.Or(find(v, leaseHistories, repositoryKey(k)), &gallery.LeaseHistory{Repository: k})
 }
 
 // DiskUser is a version, soft-deleted version, snapshot, managed disk or image.
@@ -139,24 +135,24 @@ type DiskUser struct {
 	Subscription gallery.SubscriptionID
 }
 
-// Users returns what uses a disk.
-func (q CustodyQueries) Users(id gallery.DiskID) (users []DiskUser) {
-	for _, version := range q.view.VersionsOfDisk(id) {
+// DiskUsers returns what uses a disk.
+func (v *View) DiskUsers(id gallery.DiskID) (users []DiskUser) {
+	for _, version := range v.VersionsOfDisk(id) {
 		users = append(users, DiskUser{version.Ref.String(), version.Ref.Subscription})
 	}
-	for _, d := range list(q.view, deletedVersions, "disk", key(id)) {
+	for _, d := range list(v, deletedVersions, "disk", key(id)) {
 		users = append(users, DiskUser{"soft-deleted " + d.Version.Ref.String(), d.Version.Ref.Subscription})
 	}
-	for _, s := range q.view.SnapshotsOfDisk(id) {
+	for _, s := range v.SnapshotsOfDisk(id) {
 		users = append(users, DiskUser{s.Ref.Kind.Noun() + " " + s.Ref.String(), s.Ref.Subscription})
 	}
 	return users
 }
 
-// Names returns the sorted names of what uses some disks.
-func (q CustodyQueries) Names(disks []gallery.DiskID) (names []string) {
+// DiskNames returns the sorted names of what uses some disks.
+func (v *View) DiskNames(disks []gallery.DiskID) (names []string) {
 	for _, id := range disks {
-		for _, user := range q.Users(id) {
+		for _, user := range v.DiskUsers(id) {
 			names = append(names, user.Name)
 		}
 	}

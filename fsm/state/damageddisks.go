@@ -7,10 +7,10 @@ import (
 )
 
 // DamagedDisks returns the disks of a version that have a damaged replica.
-func (q CustodyQueries) DamagedDisks(version *gallery.ImageVersion) (disks []*gallery.Disk) {
+func (v *View) DamagedDisks(version *gallery.ImageVersion) (disks []*gallery.Disk) {
 	for _, d := range version.Disks {
-		if slices.ContainsFunc(q.view.ReplicasOfDisk(d.Disk), (*gallery.Replica).Damaged) {
-			disks = append(disks, q.view.Disk(d.Disk))
+		if slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), (*gallery.Replica).Damaged) {
+			disks = append(disks, v.Disk(d.Disk))
 		}
 	}
 	return disks

@@ -59,7 +59,7 @@ func (v *View) Downloads(ref gallery.VersionRef) gallery.Downloads {
 
 // CheckDownloads returns ErrUnavailable while downloads are held. Call it before sending a version's bytes to a client,
 // or resolving "latest" or a channel for one. Resolve does not call it, because apply and status must ignore the hold.
-func CheckDownloads(v *View) error {
+func (v *View) CheckDownloads() error {
 	if c := v.Cluster(); c == nil || !c.DownloadsHeld {
 		return nil
 	}

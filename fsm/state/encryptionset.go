@@ -92,15 +92,15 @@ func (v *View) keyFault(r *gallery.Replica) string {
 	return ""
 }
 
-// SetDeleted reports whether a domain belongs to an encryption set that no longer exists. No set gets that domain again.
-func SetDeleted(v *View, domain gallery.Domain) bool {
+// EncryptionSetDeleted reports whether a domain belongs to an encryption set that no longer exists. No set gets that domain again.
+func (v *View) EncryptionSetDeleted(domain gallery.Domain) bool {
 	return domain.Encrypted() && v.EncryptionSetOfDomain(domain) == nil
 }
 
 // RepositoryUnused reports whether a repository belongs to a deleted encryption set, and the state knows of no data, writer
 // or pending work in it. Only a listing of the store can tell whether it is empty.
-func RepositoryUnused(v *View, k gallery.RepositoryKey) bool {
-	if !SetDeleted(v, k.Domain) {
+func (v *View) RepositoryUnused(k gallery.RepositoryKey) bool {
+	if !v.EncryptionSetDeleted(k.Domain) {
 		return false
 	}
 	r := v.Repository(k)

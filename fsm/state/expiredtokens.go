@@ -20,7 +20,7 @@ func (t TokenRows) Len() int { return len(t.Access) + len(t.NodeJoins) + len(t.H
 //
 // It omits an access token that has created a mirror, or a URL or join token that is still valid. These outlive
 // the token's expiry, but would take its deletion for a revocation.
-func ExpiredTokens(v *View, now time.Time, limit int) (out TokenRows) {
+func (v *View) ExpiredTokens(now time.Time, limit int) (out TokenRows) {
 	due := func(expires time.Time) bool {
 		return out.Len() < limit && !expires.IsZero() && !now.Before(expires.Add(gallery.ExpiredTokenHistory))
 	}
@@ -35,7 +35,7 @@ func ExpiredTokens(v *View, now time.Time, limit int) (out TokenRows) {
 			out.NodeJoins = append(out.NodeJoins, t)
 		}
 	}
-	for _, t := range HostJoinTokens(v, "") {
+	for _, t := range v.HostJoinTokens("") {
 		if due(t.Expires) {
 			out.HostJoins = append(out.HostJoins, t)
 		}
@@ -55,14 +55,14 @@ func creatorTokens(v *View, now time.Time) map[gallery.TokenID]bool {
 			ids[u.Token] = true
 		}
 	}
-	for _, creator := range append(JoinTokenCreators(v, now), SASCreators(v, now)...) {
+	for _, creator := range append(v.JoinTokenCreators(now), v.SASCreators(now)...) {
 		ids[creator.Token] = true
 	}
 	return ids
 }
 
 // SASCreators returns the creator of each SAS URL that has not expired, if it is recorded.
-func SASCreators(v *View, now time.Time) (creators []*gallery.Creator) {
+func (v *View) SASCreators(now time.Time) (creators []*gallery.Creator) {
 	for _, s := range v.SnapshotsOfSubscription("") {
 		for _, a := range s.Access {
 			if a.Creator != nil && now.Before(a.Expires) {

@@ -30,7 +30,7 @@ func (v *View) InFeed(feed *gallery.Feed, row *gallery.ImageVersion) bool {
 // The error is ErrRevoked, ErrUnavailable or ErrNotFound. ErrUnavailable means that the version's digests are not
 // computed yet, or that "latest" or a channel does not resolve because the region has lost the data. ErrNotFound always
 // has the same message, so that hidden versions and their channels look like missing ones.
-func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
+func (v *View) ResolveInFeed(feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
 	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	row, err := v.Resolve(image, s, region, audienceOf(feed))
 	switch {

@@ -9,7 +9,7 @@ import (
 )
 
 // OSRoot returns the root of a version's OS disk as hosts report it, or "".
-func OSRoot(v *View, row *gallery.ImageVersion) string {
+func (v *View) OSRoot(row *gallery.ImageVersion) string {
 	for _, d := range row.Disks {
 		if disk := v.Disk(d.Disk); d.LUN == gallery.LUNOS && disk != nil {
 			return disk.Root.String()
@@ -26,7 +26,7 @@ type Follower struct {
 
 // Followers yields the reports that name an image, from its own subscription and through its shared name. Any host can
 // claim to follow any image, so check each report against its host's scope.
-func Followers(v *View, image gallery.ImageRef) iter.Seq[Follower] {
+func (v *View) Followers(image gallery.ImageRef) iter.Seq[Follower] {
 	return func(yield func(Follower) bool) {
 		g := v.Gallery(image.GalleryRef)
 		if g == nil || image.Kind != gallery.ArtifactImage {
@@ -56,7 +56,7 @@ func Followers(v *View, image gallery.ImageRef) iter.Seq[Follower] {
 func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
 	if r.followers == nil {
 		r.followers = map[string][]Follower{}
-		for f := range Followers(r.view, r.image) {
+		for f := range r.view.Followers(r.image) {
 			r.followers[f.Report.Current] = append(r.followers[f.Report.Current], f)
 		}
 	}
@@ -64,7 +64,7 @@ func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
 	if len(followers) == 0 {
 		return false
 	}
-	root := OSRoot(r.view, row)
+	root := r.view.OSRoot(row)
 	offered := len(r.view.OfferedRegions(row)) > 0
 	return slices.ContainsFunc(followers, func(f Follower) bool {
 		if f.Report.Retired || !f.Report.CurrentVersion().Is(f.Report.Current, root) {
@@ -74,7 +74,7 @@ func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
 		if r.policy.KeepUsed == 0 && host.Ref.Subscription != r.image.Subscription {
 			return false
 		}
-		followed, ok := HostFollows(r.view, host, f.Report.Follow)
+		followed, ok := r.view.HostFollows(host, f.Report.Follow)
 		return ok && followed.Image.Fold() == r.image.Fold() && (followed.Audience == Owner || offered)
 	})
 }

@@ -11,12 +11,12 @@ var hostJoinTokens = &table[gallery.HostJoinToken]{name: "hostJoinToken",
 	key: func(t *gallery.HostJoinToken) []byte { return key(t.ID) }}
 
 // HostJoinToken returns one join token of hosts.
-func HostJoinToken(v *View, id gallery.TokenID) *gallery.HostJoinToken {
+func (v *View) HostJoinToken(id gallery.TokenID) *gallery.HostJoinToken {
 	return find(v, hostJoinTokens, key(id))
 }
 
 // HostJoinTokens returns the join tokens of a subscription's hosts, or all if sub is empty.
-func HostJoinTokens(v *View, sub gallery.SubscriptionID) (tokens []*gallery.HostJoinToken) {
+func (v *View) HostJoinTokens(sub gallery.SubscriptionID) (tokens []*gallery.HostJoinToken) {
 	for t := range seek(v, hostJoinTokens, nil, nil) {
 		if sub == "" || t.Subscription == sub {
 			tokens = append(tokens, t)
@@ -26,12 +26,12 @@ func HostJoinTokens(v *View, sub gallery.SubscriptionID) (tokens []*gallery.Host
 }
 
 // HostJoinObstacle says why no host can join with a token, or returns "".
-func HostJoinObstacle(v *View, t *gallery.HostJoinToken, now time.Time) string {
+func (v *View) HostJoinObstacle(t *gallery.HostJoinToken, now time.Time) string {
 	if obstacle := joinObstacle(v, t.Terms(), now); obstacle != "" {
 		return obstacle
 	}
 	for _, s := range t.Scope {
-		if HostGrant(v, t.Subscription, s) == "" {
+		if v.HostGrant(t.Subscription, s) == "" {
 			return fmt.Sprintf("%s was deleted or is no longer shared", s)
 		}
 	}

@@ -16,13 +16,13 @@ func revokedContentKey(ref gallery.VersionRef, root digest.Digest) []byte {
 }
 
 // RevokedContents returns the versions of a subscription that were revoked when they were deleted.
-func RevokedContents(v *View, sub gallery.SubscriptionID) []*gallery.RevokedContent {
+func (v *View) RevokedContents(sub gallery.SubscriptionID) []*gallery.RevokedContent {
 	return list(v, revokedContents, "id", key(sub))
 }
 
 // HeldRevoked reports whether a version on a host is revoked, or was when it was deleted. The image need not exist. It
 // does not check who may know that; see HostHoldsRevoked.
-func HeldRevoked(v *View, image gallery.ImageRef, held gallery.HeldVersion) bool {
+func (v *View) HeldRevoked(image gallery.ImageRef, held gallery.HeldVersion) bool {
 	number, err := gallery.ParseVersion(held.Version)
 	if err != nil {
 		return false
@@ -33,8 +33,8 @@ func HeldRevoked(v *View, image gallery.ImageRef, held gallery.HeldVersion) bool
 		row = &deleted.Version
 	}
 	// A version that is being imported has no root yet, and may have the number of a deleted one.
-	if row != nil && held.Is(row.Ref.Version.String(), OSRoot(v, row)) {
-		if revoked := v.Revocation(ref) != nil; revoked || OSRoot(v, row) != "" {
+	if row != nil && held.Is(row.Ref.Version.String(), v.OSRoot(row)) {
+		if revoked := v.Revocation(ref) != nil; revoked || v.OSRoot(row) != "" {
 			return revoked
 		}
 	}
@@ -44,7 +44,7 @@ func HeldRevoked(v *View, image gallery.ImageRef, held gallery.HeldVersion) bool
 	if held.Root == "" && row == nil && len(list(v, revokedContents, "id", versionKey(ref))) > 0 {
 		return true
 	}
-	history := BuildHistory(v, image)
+	history := v.BuildHistory(image)
 	return history != nil && slices.ContainsFunc(history.Builds, func(b gallery.Build) bool {
 		return b.Revoked && b.Version == number && held.Is(b.Version.String(), b.Root.String())
 	})
@@ -52,9 +52,9 @@ func HeldRevoked(v *View, image gallery.ImageRef, held gallery.HeldVersion) bool
 
 // HostHoldsRevoked reports whether a version that a host has reported under a name is revoked, or was when it was
 // deleted. That includes deleted images and lapsed scopes. It ignores held.Withdrawn.
-func HostHoldsRevoked(v *View, host *gallery.Host, follow string, held gallery.HeldVersion) bool {
-	image, ok := HeldImage(v, host, follow, held)
-	return ok && HeldRevoked(v, image, held)
+func (v *View) HostHoldsRevoked(host *gallery.Host, follow string, held gallery.HeldVersion) bool {
+	image, ok := v.HeldImage(host, follow, held)
+	return ok && v.HeldRevoked(image, held)
 }
 
 // HeldImage returns the image that a host has a version from, which may have been deleted. It returns false if the host
@@ -62,14 +62,14 @@ func HostHoldsRevoked(v *View, host *gallery.Host, follow string, held gallery.H
 //
 // A host that can no longer read the image must name the version's root. In addition, its stored report must already
 // list the version, or a lapsed entry of its scope must name a gallery of its own subscription.
-func HeldImage(v *View, host *gallery.Host, follow string, held gallery.HeldVersion) (gallery.ImageRef, bool) {
+func (v *View) HeldImage(host *gallery.Host, follow string, held gallery.HeldVersion) (gallery.ImageRef, bool) {
 	galleryName, name, _ := gallery.SplitFollow(follow)
 	if _, err := gallery.ParseHostScope(galleryName + "/" + string(name)); err != nil {
 		return gallery.ImageRef{}, false
 	}
 	sub := host.Ref.Subscription
-	if HostReads(v, host, galleryName, name) {
-		g, _ := HostGallery(v, sub, galleryName)
+	if v.HostReads(host, galleryName, name) {
+		g, _ := v.HostGallery(sub, galleryName)
 		return gallery.ImageRef{GalleryRef: g.Ref, Image: name}, true
 	}
 	if held.Root == "" {

@@ -8,7 +8,7 @@ import (
 
 // HostGallery returns the gallery that the hosts of a subscription know by a name, and as which audience they read it.
 // It returns nil if there is none, or if a shared one is not shared with the subscription.
-func HostGallery(v *View, sub gallery.SubscriptionID, name string) (*gallery.Gallery, Audience) {
+func (v *View) HostGallery(sub gallery.SubscriptionID, name string) (*gallery.Gallery, Audience) {
 	sharedName, shared := gallery.ParseSharedName(name)
 	if !shared {
 		return v.Gallery(gallery.GalleryRef{Subscription: sub, Gallery: gallery.GalleryName(name)}), Owner
@@ -24,8 +24,8 @@ func HostGallery(v *View, sub gallery.SubscriptionID, name string) (*gallery.Gal
 
 // HostGrant returns the id of the gallery or image that one entry of a host's scope lets it read. It returns "" if that
 // resource was deleted or is no longer shared.
-func HostGrant(v *View, sub gallery.SubscriptionID, s gallery.HostScope) string {
-	g, _ := HostGallery(v, sub, s.Gallery)
+func (v *View) HostGrant(sub gallery.SubscriptionID, s gallery.HostScope) string {
+	g, _ := v.HostGallery(sub, s.Gallery)
 	if g == nil {
 		return ""
 	}
@@ -33,9 +33,9 @@ func HostGrant(v *View, sub gallery.SubscriptionID, s gallery.HostScope) string 
 }
 
 // HostReads reports whether a host's scope covers an image, which need not exist.
-func HostReads(v *View, host *gallery.Host, galleryName string, image gallery.ImageName) bool {
+func (v *View) HostReads(host *gallery.Host, galleryName string, image gallery.ImageName) bool {
 	return slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool {
-		return s.Includes(galleryName, image) && HostGrant(v, host.Ref.Subscription, s) != ""
+		return s.Includes(galleryName, image) && v.HostGrant(host.Ref.Subscription, s) != ""
 	})
 }
 
@@ -48,21 +48,21 @@ type Followed struct {
 
 // HostFollows resolves GALLERY/IMAGE/SELECTOR in a host's report. It returns false if the name is malformed, or if the
 // image does not exist or is outside the host's scope. Such a name must have no effect, and reveal nothing.
-func HostFollows(v *View, host *gallery.Host, follow string) (Followed, bool) {
-	if galleryName, image, _ := gallery.SplitFollow(follow); !HostReads(v, host, galleryName, image) {
+func (v *View) HostFollows(host *gallery.Host, follow string) (Followed, bool) {
+	if galleryName, image, _ := gallery.SplitFollow(follow); !v.HostReads(host, galleryName, image) {
 		return Followed{}, false
 	}
-	return ResolveFollow(v, host.Ref.Subscription, follow)
+	return v.ResolveFollow(host.Ref.Subscription, follow)
 }
 
 // ResolveFollow is HostFollows for a host of the subscription whose scope has no limit.
-func ResolveFollow(v *View, sub gallery.SubscriptionID, follow string) (Followed, bool) {
+func (v *View) ResolveFollow(sub gallery.SubscriptionID, follow string) (Followed, bool) {
 	galleryName, name, last := gallery.SplitFollow(follow)
 	selector, err := gallery.ParseSelector(last)
 	if _, badName := gallery.ParseHostScope(galleryName + "/" + string(name)); err != nil || badName != nil {
 		return Followed{}, false
 	}
-	g, audience := HostGallery(v, sub, galleryName)
+	g, audience := v.HostGallery(sub, galleryName)
 	if g == nil {
 		return Followed{}, false
 	}

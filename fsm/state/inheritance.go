@@ -17,7 +17,7 @@ type Predecessors struct {
 }
 
 // PredecessorsOf returns the predecessors of a version, which need not exist.
-func PredecessorsOf(v *View, ref gallery.VersionRef) Predecessors {
+func (v *View) PredecessorsOf(ref gallery.VersionRef) Predecessors {
 	var usable, highest, encrypted *gallery.ImageVersion
 	withRegionsOf := func(row *gallery.ImageVersion) Predecessors {
 		if row != nil && row.Encrypted() {
@@ -52,9 +52,9 @@ func PredecessorsOf(v *View, ref gallery.VersionRef) Predecessors {
 	return withRegionsOf(highest)
 }
 
-// SetIsGiven reports whether a version gets an encryption set without a request naming it: as its image's default, by
+// EncryptionSetIsGiven reports whether a version gets an encryption set without a request naming it: as its image's default, by
 // inheritance, or because it has the set already. A publisher needs no role on such a set.
-func SetIsGiven(v *View, ref gallery.VersionRef, set gallery.EncryptionSetRef) bool {
+func (v *View) EncryptionSetIsGiven(ref gallery.VersionRef, set gallery.EncryptionSetRef) bool {
 	uses := func(row *gallery.ImageVersion) bool {
 		return row != nil && slices.ContainsFunc(row.Encryption, func(d gallery.DiskEncryption) bool { return d.Set.Equal(set) })
 	}
@@ -66,5 +66,5 @@ func SetIsGiven(v *View, ref gallery.VersionRef, set gallery.EncryptionSetRef) b
 	case image.Defaults.EncryptionSet != nil:
 		return image.Defaults.UsesSet(set)
 	}
-	return uses(PredecessorsOf(v, ref).Encryption)
+	return uses(v.PredecessorsOf(ref).Encryption)
 }

@@ -27,7 +27,7 @@ func joinObstacle(v *View, t gallery.JoinTerms, now time.Time) string {
 }
 
 // NodeJoinObstacle says why no node can join with a token, or returns "".
-func NodeJoinObstacle(v *View, t *gallery.JoinToken, now time.Time) string {
+func (v *View) NodeJoinObstacle(t *gallery.JoinToken, now time.Time) string {
 	if obstacle := joinObstacle(v, t.Terms(), now); obstacle != "" {
 		return obstacle
 	}
@@ -39,7 +39,7 @@ func NodeJoinObstacle(v *View, t *gallery.JoinToken, now time.Time) string {
 }
 
 // JoinTokenCreators returns the creator of each join token of nodes or hosts that has not expired, if it is recorded.
-func JoinTokenCreators(v *View, now time.Time) (creators []*gallery.Creator) {
+func (v *View) JoinTokenCreators(now time.Time) (creators []*gallery.Creator) {
 	add := func(t gallery.JoinTerms) {
 		if t.Creator != nil && now.Before(t.Expires) {
 			creators = append(creators, t.Creator)
@@ -48,7 +48,7 @@ func JoinTokenCreators(v *View, now time.Time) (creators []*gallery.Creator) {
 	for _, t := range v.JoinTokens() {
 		add(t.Terms())
 	}
-	for _, t := range HostJoinTokens(v, "") {
+	for _, t := range v.HostJoinTokens("") {
 		add(t.Terms())
 	}
 	return creators

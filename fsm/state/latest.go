@@ -7,13 +7,13 @@ import (
 )
 
 // SkippedByLatest reports whether "latest" names a version only where no other can serve, because its rollout has failed.
-func SkippedByLatest(v *View, ref gallery.VersionRef) bool {
-	return Rollouts(v).Outcome(ref).SkippedByLatest
+func (v *View) SkippedByLatest(ref gallery.VersionRef) bool {
+	return v.RolloutOutcome(ref).SkippedByLatest
 }
 
 // CompareAsLatest is positive if "latest" prefers a to b in a region that can serve both and excludes neither.
-func CompareAsLatest(v *View, a, b *gallery.ImageVersion) int {
-	switch skipsA, skipsB := SkippedByLatest(v, a.Ref), SkippedByLatest(v, b.Ref); {
+func (v *View) CompareAsLatest(a, b *gallery.ImageVersion) int {
+	switch skipsA, skipsB := v.SkippedByLatest(a.Ref), v.SkippedByLatest(b.Ref); {
 	case skipsA == skipsB:
 		return a.Ref.Version.Compare(b.Ref.Version)
 	case skipsA:
@@ -24,12 +24,12 @@ func CompareAsLatest(v *View, a, b *gallery.ImageVersion) int {
 
 // LatestCandidates returns the versions of a definition that a region does not exclude, in the order in which "latest"
 // prefers them. The region need not have them, and they may be withheld.
-func LatestCandidates(v *View, image gallery.ImageRef, region gallery.RegionName) []*gallery.ImageVersion {
+func (v *View) LatestCandidates(image gallery.ImageRef, region gallery.RegionName) []*gallery.ImageVersion {
 	var preferred, skipped []*gallery.ImageVersion
 	for _, row := range slices.Backward(v.Versions(image)) {
 		switch {
 		case row.Publishing.ExcludedFromLatest(region):
-		case SkippedByLatest(v, row.Ref):
+		case v.SkippedByLatest(row.Ref):
 			skipped = append(skipped, row)
 		default:
 			preferred = append(preferred, row)
@@ -40,9 +40,9 @@ func LatestCandidates(v *View, image gallery.ImageRef, region gallery.RegionName
 
 // ExcludedInEffect reports whether "latest" passes over a version in a region, by its flags or after a failed rollout.
 // It is for readers that know only the flag, such as catalogs and the consumers of a shared gallery.
-func ExcludedInEffect(v *View, row *gallery.ImageVersion, region gallery.RegionName, audience Audience) bool {
+func (v *View) ExcludedInEffect(row *gallery.ImageVersion, region gallery.RegionName, audience Audience) bool {
 	return row.Publishing.ExcludedFromLatest(region) ||
-		SkippedByLatest(v, row.Ref) && !isVersion(v.latest(row.Ref.ImageRef, region, audience, nil), row.Ref.Version)
+		v.SkippedByLatest(row.Ref) && !isVersion(v.latest(row.Ref.ImageRef, region, audience, nil), row.Ref.Version)
 }
 
 // latest returns the first candidate, other than except, that a region can serve. It follows the order of
@@ -58,7 +58,7 @@ func (v *View) latest(image gallery.ImageRef, region gallery.RegionName, audienc
 		}
 		switch {
 		case row == except || !slices.ContainsFunc(row.Publishing.TargetRegions, eligible) || v.Withheld(row.Ref, audience) != nil:
-		case !SkippedByLatest(v, row.Ref):
+		case !v.SkippedByLatest(row.Ref):
 			return row
 		case lastResort == nil:
 			lastResort = row

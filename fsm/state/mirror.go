@@ -27,12 +27,12 @@ var buildHistories = &table[gallery.BuildHistory]{name: "build history",
 	key: func(h *gallery.BuildHistory) []byte { return imageKey(h.Image) }}
 
 // BuildHistory returns the history of an image, or nil.
-func BuildHistory(v *View, ref gallery.ImageRef) *gallery.BuildHistory {
+func (v *View) BuildHistory(ref gallery.ImageRef) *gallery.BuildHistory {
 	return find(v, buildHistories, imageKey(ref))
 }
 
 // ImportedByMirror reports whether a mirror started the import that a version waits for.
-func ImportedByMirror(v *View, row *gallery.ImageVersion) bool {
+func (v *View) ImportedByMirror(row *gallery.ImageVersion) bool {
 	if len(row.Imports) == 0 {
 		return false
 	}
@@ -42,7 +42,7 @@ func ImportedByMirror(v *View, row *gallery.ImageVersion) bool {
 
 // VerifiedSource returns the key under which a build history records that an import has read a file at its URL. A checksum
 // alone would let any URL pass for the file, as long as the mirror reads the same list.
-func VerifiedSource(v *View, i gallery.MirrorImport) digest.Digest {
+func (v *View) VerifiedSource(i gallery.MirrorImport) digest.Digest {
 	if i.Checksum == "" || i.Source.IsZero() || v.Cluster().Version < feature.CurrentMirrors {
 		return i.Source
 	}
@@ -50,12 +50,12 @@ func VerifiedSource(v *View, i gallery.MirrorImport) digest.Digest {
 }
 
 // MirroredVersion returns the version that was made from a file, and whether there is one. It may have been deleted.
-func MirroredVersion(v *View, m *gallery.Mirror, checksum string, f gallery.MirrorFile) (gallery.Version, bool) {
+func (v *View) MirroredVersion(m *gallery.Mirror, checksum string, f gallery.MirrorFile) (gallery.Version, bool) {
 	source := m.SourceKey(checksum, f)
-	verified := VerifiedSource(v, gallery.MirrorImport{Checksum: checksum, File: f, Source: source})
+	verified := v.VerifiedSource(gallery.MirrorImport{Checksum: checksum, File: f, Source: source})
 	last := m.Status.Last
 	isLast := last != nil && last.Source == source && last.File.URL == f.URL
-	if h := BuildHistory(v, m.Image); h != nil {
+	if h := v.BuildHistory(m.Image); h != nil {
 		for _, b := range h.Builds {
 			// A build has the plain key if it was revoked during its import, or imported below cluster version 20.
 			plainCounts := b.Content.IsZero() || isLast
@@ -71,17 +71,17 @@ func MirroredVersion(v *View, m *gallery.Mirror, checksum string, f gallery.Mirr
 }
 
 // BuildRevoked reports whether a version is revoked, or was when it was deleted.
-func BuildRevoked(v *View, ref gallery.VersionRef) bool {
+func (v *View) BuildRevoked(ref gallery.VersionRef) bool {
 	if v.Version(ref) != nil || v.DeletedVersion(ref) != nil {
 		return v.Revocation(ref) != nil
 	}
-	h := BuildHistory(v, ref.ImageRef)
+	h := v.BuildHistory(ref.ImageRef)
 	return h != nil && slices.ContainsFunc(h.Builds, func(b gallery.Build) bool { return b.Version == ref.Version && b.Revoked })
 }
 
 // MirrorProblem returns why a mirror does not keep its image current, or "". A delay that an expiry hold causes is not
 // reported.
-func MirrorProblem(v *View, m *gallery.Mirror, now time.Time) string {
+func (v *View) MirrorProblem(m *gallery.Mirror, now time.Time) string {
 	problem := m.Problem(now)
 	switch {
 	case v.Region(m.Location) == nil:
@@ -93,7 +93,7 @@ func MirrorProblem(v *View, m *gallery.Mirror, now time.Time) string {
 }
 
 // MirrorWait returns why all mirrors are paused, or "".
-func MirrorWait(v *View) string {
+func (v *View) MirrorWait() string {
 	hold := v.ExpiryHold()
 	if hold == nil {
 		return ""

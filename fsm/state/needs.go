@@ -34,7 +34,7 @@ func newNeeds(v *View, image gallery.ImageRef) *needs {
 }
 
 // ServedVersions returns what latest and the channels of a definition name in a region, highest first.
-func ServedVersions(v *View, image gallery.ImageRef, region gallery.RegionName) []*gallery.ImageVersion {
+func (v *View) ServedVersions(image gallery.ImageRef, region gallery.RegionName) []*gallery.ImageVersion {
 	latest, _ := newNeeds(v, image).latestIn(region)
 	served := []*gallery.ImageVersion{latest}
 	for _, c := range v.Channels(image) {
@@ -56,12 +56,12 @@ func (n *needs) onChannel(row *gallery.ImageVersion) string {
 func (n *needs) loadChannels() {
 	v := n.view
 	n.channels = map[gallery.Version]string{}
-	for _, host := range PinnedHosts(v, n.image) {
+	for _, host := range v.PinnedHosts(n.image) {
 		if pin := host.Pin(n.image); v.Revocation(pin.Version) == nil {
 			n.channels[pin.Version.Version] = "pinned on a host"
 		}
 	}
-	for _, r := range Rollouts(v).OfImage(n.image) {
+	for _, r := range v.RolloutsOfImage(n.image) {
 		if r.Active() {
 			n.channels[r.Version] = "rolling out on channel " + string(r.Channel)
 		}
@@ -83,8 +83,8 @@ func (n *needs) loadChannel(c *gallery.Channel, region gallery.RegionName) {
 	for _, audience := range []Audience{Consumer, Owner} {
 		p := v.ChannelPosition(c, region, audience)
 		add(p.Previous, "rollback target")
-		if p.Previous != nil && audience == Owner && Rollouts(v).Unproven(p.Previous.Ref) {
-			add(Fallback(v, p.Current, gallery.Selector{Channel: c.Name}, region), "fallback")
+		if p.Previous != nil && audience == Owner && v.VersionUnproven(p.Previous.Ref) {
+			add(v.Fallback(p.Current, gallery.Selector{Channel: c.Name}, region), "fallback")
 		}
 		for _, row := range []*gallery.ImageVersion{p.Target, p.Current} {
 			if row != nil {
@@ -122,7 +122,7 @@ func (n *needs) rollback(c *gallery.Channel, region gallery.RegionName) (from, t
 func (n *needs) asLatest(row *gallery.ImageVersion) (reason string, arrivesIn gallery.RegionName) {
 	for _, t := range row.Publishing.TargetRegions {
 		latest, fallback := n.latestIn(t.Region)
-		switch higher := latest == nil || CompareAsLatest(n.view, row, latest) > 0; {
+		switch higher := latest == nil || n.view.CompareAsLatest(row, latest) > 0; {
 		case row.Publishing.ExcludedFromLatest(t.Region):
 		case higher && n.view.Revocation(row.Ref) != nil:
 			return "revoked, and not yet replaced in " + string(t.Region), ""
@@ -158,10 +158,10 @@ func (n *needs) latestIn(region gallery.RegionName) (current, fallback *gallery.
 func (n *needs) preferredTo(row *gallery.ImageVersion, region gallery.RegionName) []*gallery.ImageVersion {
 	candidates, known := n.candidates[region]
 	if !known {
-		candidates = LatestCandidates(n.view, n.image, region)
+		candidates = n.view.LatestCandidates(n.image, region)
 		n.candidates[region] = candidates
 	}
-	at, _ := slices.BinarySearchFunc(candidates, row, func(a, b *gallery.ImageVersion) int { return CompareAsLatest(n.view, b, a) })
+	at, _ := slices.BinarySearchFunc(candidates, row, func(a, b *gallery.ImageVersion) int { return n.view.CompareAsLatest(b, a) })
 	return candidates[:at]
 }
 

@@ -9,7 +9,7 @@ import (
 
 // VersionsDownFrom yields the versions of a definition whose number is at most that of ref, the highest first.
 // ref need not exist. The view's Watch does not cover them.
-func VersionsDownFrom(v *View, ref gallery.VersionRef) iter.Seq[*gallery.ImageVersion] {
+func (v *View) VersionsDownFrom(ref gallery.VersionRef) iter.Seq[*gallery.ImageVersion] {
 	return func(yield func(*gallery.ImageVersion) bool) {
 		rows, err := v.txn.ReverseLowerBound(versions.name, "id", versionKey(ref))
 		if err != nil {

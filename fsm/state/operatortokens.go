@@ -9,14 +9,14 @@ import (
 )
 
 // TokensOfNodes returns the operator tokens, also expired ones, that record one of the nodes as their holder.
-func TokensOfNodes(v *View, nodes ...*gallery.Node) []*gallery.AccessToken {
+func (v *View) TokensOfNodes(nodes ...*gallery.Node) []*gallery.AccessToken {
 	return slices.DeleteFunc(v.AccessTokens(), func(t *gallery.AccessToken) bool {
 		return !slices.ContainsFunc(nodes, func(n *gallery.Node) bool { return n.ID == t.Node })
 	})
 }
 
 // CheckOperatorRemains fails with gallery.ErrConflict if the tokens include the last valid operator token.
-func CheckOperatorRemains(v *View, now time.Time, ending ...*gallery.AccessToken) error {
+func (v *View) CheckOperatorRemains(now time.Time, ending ...*gallery.AccessToken) error {
 	var last *gallery.AccessToken
 	for _, t := range v.AccessTokens() {
 		if t.Owner != "" || t.Expired(now) {

@@ -3,7 +3,7 @@ package state
 import "loggia/gallery"
 
 // PauseOf returns the pause that holds an incomplete replica back: its own, or else its region's. It is nil if there is none.
-func PauseOf(v *View, r *gallery.Replica) *gallery.Pause {
+func (v *View) PauseOf(r *gallery.Replica) *gallery.Pause {
 	if r.Paused != nil || r.Whole() {
 		return r.Paused
 	}
@@ -18,7 +18,7 @@ const relatedVersions = 32
 
 // RelatedStore returns the store in which a replica can probably share data: the one that has, or is receiving, the same
 // slot of another disk of its image. It is empty if there is none. Apply depends on the result.
-func RelatedStore(v *View, k gallery.ReplicaKey) gallery.StoreID {
+func (v *View) RelatedStore(k gallery.ReplicaKey) gallery.StoreID {
 	for user := range v.iterate(versions.name, "disk", key(k.Disk), false) {
 		return storeOfImage(v, user.(*gallery.ImageVersion).Ref.ImageRef, k)
 	}

@@ -45,7 +45,7 @@ func (v *View) Stores(region gallery.RegionName) []*gallery.Store {
 
 // WithStores returns a view for display, in which the given rows replace the stores with the same IDs. Values that are
 // computed through Derive do not see these replacements.
-func WithStores(v *View, rows []*gallery.Store) *View {
+func (v *View) WithStores(rows []*gallery.Store) *View {
 	overrides := map[gallery.StoreID]*gallery.Store{}
 	for _, row := range rows {
 		overrides[row.ID] = row
@@ -172,7 +172,7 @@ func (v *View) VersionStatus(version *gallery.ImageVersion) []gallery.RegionStat
 	for _, d := range version.Disks {
 		for _, r := range v.ReplicasOfDisk(d.Disk) {
 			row := *r
-			row.Paused = PauseOf(v, r)
+			row.Paused = v.PauseOf(r)
 			rows = append(rows, row)
 		}
 	}

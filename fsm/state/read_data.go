@@ -161,7 +161,7 @@ func (v *View) TombstonesOfStore(id gallery.StoreID) []*gallery.Tombstone {
 func (v *View) Request(id string) *Request { return find(v, requests, key(id)) }
 
 // RequestsOfKind returns the stored results of one kind of command. It scans all results.
-func RequestsOfKind(v *View, kind uint16) (found []*Request) {
+func (v *View) RequestsOfKind(kind uint16) (found []*Request) {
 	for q := range seek(v, requests, nil, nil) {
 		if q.Kind == kind {
 			found = append(found, q)

@@ -26,7 +26,7 @@ func (v *View) ObservedStatus(version *gallery.ImageVersion) []gallery.RegionSta
 		for _, r := range v.ReplicasOfDisk(d.Disk) {
 			row := *r
 			row.LastError = failuretext.RecordedCause(r.LastError)
-			row.Paused = PauseOf(v, r)
+			row.Paused = v.PauseOf(r)
 			if reason, message := v.ReplicaFault(r); reason != "" {
 				row.State = gallery.ReplicaFailed
 				row.Reason = reason
@@ -48,10 +48,10 @@ func (v *View) LastCopies(id gallery.StoreID) []string {
 			disks = append(disks, r.Key.Disk)
 		}
 	}
-	for _, t := range Custody(v).KeptInStore(id) {
+	for _, t := range v.KeptCopiesInStore(id) {
 		disks = append(disks, t.Disk)
 	}
-	return Custody(v).Names(slices.DeleteFunc(disks, func(d gallery.DiskID) bool {
+	return v.DiskNames(slices.DeleteFunc(disks, func(d gallery.DiskID) bool {
 		return slices.ContainsFunc(v.ReplicasOfDisk(d), goodElsewhere)
 	}))
 }

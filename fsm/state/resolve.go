@@ -163,7 +163,7 @@ func (v *View) LostAliases(ref gallery.VersionRef, after *gallery.PublishingProf
 				return t.Region == region
 			})
 			return stays && (alias.Selector.Channel != "" || !after.ExcludedFromLatest(region)) ||
-				Fallback(v, row, alias.Selector, region) != nil
+				v.Fallback(row, alias.Selector, region) != nil
 		})
 		if len(alias.Regions) > 0 {
 			lost = append(lost, alias)
@@ -173,9 +173,9 @@ func (v *View) LostAliases(ref gallery.VersionRef, after *gallery.PublishingProf
 }
 
 // Fallback returns what "latest" or a channel would resolve to in a region without row, its present version, or nil.
-func Fallback(v *View, row *gallery.ImageVersion, alias gallery.Selector, region gallery.RegionName) *gallery.ImageVersion {
+func (v *View) Fallback(row *gallery.ImageVersion, alias gallery.Selector, region gallery.RegionName) *gallery.ImageVersion {
 	if channel := v.Channel(row.Ref.ImageRef, alias.Channel); channel != nil {
-		reordered := &gallery.Channel{Image: channel.Image, Default: Rollouts(v).FallbackOrder(channel.Stack(region), row.Ref)}
+		reordered := &gallery.Channel{Image: channel.Image, Default: v.FallbackOrder(channel.Stack(region), row.Ref)}
 		return v.ChannelPosition(reordered, region, Owner).Previous
 	}
 	return v.latest(row.Ref.ImageRef, region, Owner, row)
@@ -202,7 +202,7 @@ func (v *View) RegionsWithoutLatest(image gallery.ImageRef) (regions []gallery.R
 }
 
 // RevocationUndone returns the index at which a version's revocation was last undone, or 0.
-func RevocationUndone(v *View, ref gallery.VersionRef) uint64 {
+func (v *View) RevocationUndone(ref gallery.VersionRef) uint64 {
 	if m := v.Moderation(ref); m != nil {
 		return m.RevocationUndone
 	}
@@ -212,7 +212,7 @@ func RevocationUndone(v *View, ref gallery.VersionRef) uint64 {
 // ServedIn returns a function that lists which of the given regions may have served a version: those that it targets,
 // that hold one of its disks, or that it used to target. The last case matters because a partitioned region does not
 // learn that it is no longer a target.
-func ServedIn(v *View, regions []gallery.RegionName) func(*gallery.ImageVersion) []gallery.RegionName {
+func (v *View) ServedIn(regions []gallery.RegionName) func(*gallery.ImageVersion) []gallery.RegionName {
 	type stay struct {
 		version gallery.VersionRef
 		created int64

@@ -20,49 +20,43 @@ var (
 		key: func(o *gallery.RolloutOutcome) []byte { return versionKey(o.Version) }}
 )
 
-// RolloutQueries reads rollouts and their hosts.
-type RolloutQueries struct{ view *View }
-
-// Rollouts returns the queries for a view.
-func Rollouts(v *View) RolloutQueries { return RolloutQueries{v} }
-
-// Of returns a channel's last rollout, or nil.
-func (q RolloutQueries) Of(image gallery.ImageRef, channel gallery.ChannelName) *gallery.Rollout {
-	return find(q.view, rollouts, text(imageKey(image), channel))
+// Rollout returns a channel's last rollout, or nil.
+func (v *View) Rollout(image gallery.ImageRef, channel gallery.ChannelName) *gallery.Rollout {
+	return find(v, rollouts, text(imageKey(image), channel))
 }
 
-// OfImage returns the last rollout of each of an image's channels.
-func (q RolloutQueries) OfImage(image gallery.ImageRef) []*gallery.Rollout {
-	return list(q.view, rollouts, "id", imageKey(image))
+// RolloutsOfImage returns the last rollout of each of an image's channels.
+func (v *View) RolloutsOfImage(image gallery.ImageRef) []*gallery.Rollout {
+	return list(v, rollouts, "id", imageKey(image))
 }
 
-// All returns the last rollout of every channel.
-func (q RolloutQueries) All() []*gallery.Rollout { return list(q.view, rollouts, "id", nil) }
+// Rollouts returns the last rollout of every channel.
+func (v *View) Rollouts() []*gallery.Rollout { return list(v, rollouts, "id", nil) }
 
-// Member returns nil unless a host is in a started wave.
-func (q RolloutQueries) Member(r *gallery.Rollout, host gallery.HostID) *gallery.RolloutMember {
-	return find(q.view, rolloutMembers, text(number(nil, r.ID), host))
+// RolloutMember returns nil unless a host is in a started wave.
+func (v *View) RolloutMember(r *gallery.Rollout, host gallery.HostID) *gallery.RolloutMember {
+	return find(v, rolloutMembers, text(number(nil, r.ID), host))
 }
 
-// Members also returns those whose hosts are pinned or no longer follow the channel.
-func (q RolloutQueries) Members(r *gallery.Rollout) []*gallery.RolloutMember {
-	return list(q.view, rolloutMembers, "id", number(nil, r.ID))
+// RolloutMembers also returns those whose hosts are pinned or no longer follow the channel.
+func (v *View) RolloutMembers(r *gallery.Rollout) []*gallery.RolloutMember {
+	return list(v, rolloutMembers, "id", number(nil, r.ID))
 }
 
-// Outcome returns what the rollouts of a version have shown, which may be nothing.
-func (q RolloutQueries) Outcome(ref gallery.VersionRef) gallery.RolloutOutcome {
-	if row := find(q.view, rolloutOutcomes, versionKey(ref)); row != nil {
+// RolloutOutcome returns what the rollouts of a version have shown, which may be nothing.
+func (v *View) RolloutOutcome(ref gallery.VersionRef) gallery.RolloutOutcome {
+	if row := find(v, rolloutOutcomes, versionKey(ref)); row != nil {
 		return *row
 	}
 	return gallery.RolloutOutcome{Version: ref}
 }
 
-// Content returns what hosts report as the content of a version, or "" if it does not exist.
-func (q RolloutQueries) Content(ref gallery.VersionRef) string {
+// VersionContent returns what hosts report as the content of a version, or "" if it does not exist.
+func (v *View) VersionContent(ref gallery.VersionRef) string {
 	var roots []string
-	if row := q.view.Version(ref); row != nil {
+	if row := v.Version(ref); row != nil {
 		for _, d := range row.Disks {
-			if disk := q.view.Disk(d.Disk); disk != nil {
+			if disk := v.Disk(d.Disk); disk != nil {
 				roots = append(roots, disk.Root.String())
 			}
 		}
@@ -70,31 +64,31 @@ func (q RolloutQueries) Content(ref gallery.VersionRef) string {
 	return hostreport.Content(strings.Join(roots, " "))
 }
 
-// Passed counts the owner's hosts on which a version is current and has passed a check. It is at least the recorded count.
-func (q RolloutQueries) Passed(ref gallery.VersionRef) int {
+// HostsPassed counts the owner's hosts on which a version is current and has passed a check. It is at least the recorded count.
+func (v *View) HostsPassed(ref gallery.VersionRef) int {
 	version := ref.Version.String()
-	content := q.Content(ref)
+	content := v.VersionContent(ref)
 	passed := map[*gallery.HostStatus]bool{}
-	for f := range Followers(q.view, ref.ImageRef) {
+	for f := range v.Followers(ref.ImageRef) {
 		if r := f.Report; r.Check == gallery.HostCheckPassed && r.Current == version && r.CurrentContent == content &&
 			f.Status.Host.Subscription == ref.Subscription {
 			passed[f.Status] = true
 		}
 	}
-	return max(len(passed), q.Outcome(ref).Passed)
+	return max(len(passed), v.RolloutOutcome(ref).Passed)
 }
 
-// Unproven reports whether a rollout of a version has failed, is active or was aborted, on any channel.
-func (q RolloutQueries) Unproven(ref gallery.VersionRef) bool {
-	return q.Outcome(ref).FailedOn != "" || slices.ContainsFunc(q.OfImage(ref.ImageRef), func(r *gallery.Rollout) bool {
+// VersionUnproven reports whether a rollout of a version has failed, is active or was aborted, on any channel.
+func (v *View) VersionUnproven(ref gallery.VersionRef) bool {
+	return v.RolloutOutcome(ref).FailedOn != "" || slices.ContainsFunc(v.RolloutsOfImage(ref.ImageRef), func(r *gallery.Rollout) bool {
 		return r.Active() && r.Version == ref.Version || slices.Contains(r.Aborted, ref.Version)
 	})
 }
 
-// Undone returns a channel's last rollout if it came to nothing: it was aborted, and the channel has not been set or rolled
+// UndoneRollout returns a channel's last rollout if it came to nothing: it was aborted, and the channel has not been set or rolled
 // back since. An abort that such a change caused does not count.
-func (q RolloutQueries) Undone(c *gallery.Channel) *gallery.Rollout {
-	r := q.Of(c.Image, c.Name)
+func (v *View) UndoneRollout(c *gallery.Channel) *gallery.Rollout {
+	r := v.Rollout(c.Image, c.Name)
 	if r == nil || r.State != gallery.RolloutAborted || r.Cause == gallery.RolloutByMove || r.Cause == gallery.RolloutByRollback {
 		return nil
 	}
@@ -109,14 +103,14 @@ func (q RolloutQueries) Undone(c *gallery.Channel) *gallery.Rollout {
 
 // FallbackOrder returns a channel's stack as the revocation of a version leaves it: the unproven versions below that one
 // come last.
-func (q RolloutQueries) FallbackOrder(stack []gallery.ChannelEntry, revoked gallery.VersionRef) []gallery.ChannelEntry {
+func (v *View) FallbackOrder(stack []gallery.ChannelEntry, revoked gallery.VersionRef) []gallery.ChannelEntry {
 	at := slices.IndexFunc(stack, func(e gallery.ChannelEntry) bool { return e.Version == revoked.Version })
-	if c := q.view.Cluster(); at < 0 || c == nil || c.Version < feature.RolloutEvidence {
+	if c := v.Cluster(); at < 0 || c == nil || c.Version < feature.RolloutEvidence {
 		return stack
 	}
 	var first, last []gallery.ChannelEntry
 	for i, e := range stack {
-		if i > at && q.Unproven(gallery.VersionRef{ImageRef: revoked.ImageRef, Version: e.Version}) {
+		if i > at && v.VersionUnproven(gallery.VersionRef{ImageRef: revoked.ImageRef, Version: e.Version}) {
 			last = append(last, e)
 		} else {
 			first = append(first, e)
@@ -132,21 +126,21 @@ type RolloutHost struct {
 	Member *gallery.RolloutMember // nil until its wave starts
 }
 
-// Hosts returns the hosts that follow a rollout's channel under the gallery's own name, ordered by name. It only counts the
+// RolloutHosts returns the hosts that follow a rollout's channel under the gallery's own name, ordered by name. It only counts the
 // pinned ones. A member stays if its scope lapses, so that it is seen to fail.
-func (q RolloutQueries) Hosts(r *gallery.Rollout) (hosts []RolloutHost, pinned int) {
+func (v *View) RolloutHosts(r *gallery.Rollout) (hosts []RolloutHost, pinned int) {
 	name := r.String()
 	followed := Followed{Image: r.Image, Selector: gallery.Selector{Channel: r.Channel}}
 	var previous *gallery.HostStatus // a host may install one name with several drivers
-	for f := range Followers(q.view, r.Image) {
+	for f := range v.Followers(r.Image) {
 		if f.Status == previous || f.Report.Retired || !strings.EqualFold(f.Report.Follow, name) {
 			continue
 		}
 		previous = f.Status
-		host := q.view.Host(f.Status.Host)
-		switch member := q.Member(r, host.ID); {
-		case member == nil && !HostReads(q.view, host, string(r.Image.Gallery), r.Image.Image):
-		case pinOf(host, followed).PinnedTo(q.view) != nil:
+		host := v.Host(f.Status.Host)
+		switch member := v.RolloutMember(r, host.ID); {
+		case member == nil && !v.HostReads(host, string(r.Image.Gallery), r.Image.Image):
+		case pinOf(host, followed).PinnedTo(v) != nil:
 			pinned++
 		default:
 			hosts = append(hosts, RolloutHost{host, f.Status, member})

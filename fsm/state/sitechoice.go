@@ -19,7 +19,7 @@ type VersionNeed struct {
 }
 
 // VersionNeeds evaluates the versions of a definition, highest first, as if a region had them all.
-func VersionNeeds(v *View, image *gallery.Image, region gallery.RegionName, now time.Time) []VersionNeed {
+func (v *View) VersionNeeds(image *gallery.Image, region gallery.RegionName, now time.Time) []VersionNeed {
 	r := v.Retention(image.Ref, image.Retention, now)
 	r.needs.joining = region
 	rollbacks := map[gallery.Version][]gallery.Version{}
@@ -47,7 +47,7 @@ func VersionNeeds(v *View, image *gallery.Image, region gallery.RegionName, now 
 			need.Rank = above[class] + 1
 		}
 		for class := range classCount {
-			if r.countsFor(class, row) && !SkippedByLatest(v, row.Ref) {
+			if r.countsFor(class, row) && !v.SkippedByLatest(row.Ref) {
 				above[class]++
 			}
 		}

@@ -13,9 +13,6 @@ import (
 
 // View reads the state as it was at one index. It is safe for concurrent use. The rows that it returns are shared, so
 // copy one before changing it. Getters return nil for a missing row, and lists are in key order.
-//
-// Do not add methods to View. Put a new query on a type that wraps a view and covers one subject, such as
-// CustodyQueries; see ../DESIGN.md.
 type View struct {
 	txn       *memdb.Txn
 	abandoned <-chan struct{}

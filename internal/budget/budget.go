@@ -105,13 +105,13 @@ func (b *Budget) Connections(most int) int {
 	return most
 }
 
-// NewLink returns a link whose window starts at floor, and can widen as far as the cores and connections allow.
-func (b *Budget) NewLink(floor int) *inflight.Link {
+// NewPath returns a path whose window starts at floor, and can widen as far as the cores and connections allow.
+func (b *Budget) NewPath(floor int) *inflight.Path {
 	o := inflight.Options{Floor: floor, Ceiling: b.Connections(min(inflight.Max, requestsPerCore*b.Cores()))}
 	if b != nil {
 		o.CPU = b.limits.CPU
 	}
-	return inflight.NewLink(o)
+	return inflight.NewPath(o)
 }
 
 // Join waits until a transfer can have the given bytes of memory, or all of it if the budget is smaller. The caller must

@@ -44,7 +44,7 @@ type latencySample struct {
 }
 
 // Latency returns the recent time from a request to its first response bytes without queueing, or 0 if it is unknown.
-func (l *Link) Latency() time.Duration {
+func (l *Path) Latency() time.Duration {
 	if l == nil {
 		return 0
 	}
@@ -55,10 +55,10 @@ func (l *Link) Latency() time.Duration {
 
 // Distant reports whether the latency is so long that a reader should spend memory on reading ahead, and that
 // connections differ in speed. Every other link is near.
-func (l *Link) Distant() bool { return l.Latency() >= nearLatency }
+func (l *Path) Distant() bool { return l.Latency() >= nearLatency }
 
 // RecordLatency records how long a request waited for a response that took the server little work.
-func (l *Link) RecordLatency(took time.Duration) {
+func (l *Path) RecordLatency(took time.Duration) {
 	if l == nil {
 		return
 	}
@@ -71,7 +71,7 @@ func (l *Link) RecordLatency(took time.Duration) {
 // RecordFirstData records how long a request to a node waited for its first bytes of image data. It subtracts an
 // estimate of the node's own work and of the time to transfer those bytes. The subtraction does not go below the
 // latency that RecordLatency has shown.
-func (l *Link) RecordFirstData(took time.Duration, bytes int) {
+func (l *Path) RecordFirstData(took time.Duration, bytes int) {
 	if l == nil {
 		return
 	}
@@ -88,7 +88,7 @@ func (l *Link) RecordFirstData(took time.Duration, bytes int) {
 }
 
 // RecordDirectData is like RecordFirstData for a request to a store, which has little work of its own.
-func (l *Link) RecordDirectData(took time.Duration) {
+func (l *Path) RecordDirectData(took time.Duration) {
 	if l == nil {
 		return
 	}

@@ -15,7 +15,7 @@ const (
 
 func TestFailuresInFlightTogetherCountOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		l := &Link{}
+		l := &Path{}
 		var open []*Request
 		for range 8 {
 			open = append(open, l.Begin())
@@ -45,7 +45,7 @@ func (busyCPU) Watch() func() float64 { return func() float64 { return 0 } }
 
 func TestBusyMachineDoesNotMakeAStoreDistant(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		l := NewLink(Options{CPU: busyCPU{}})
+		l := NewPath(Options{CPU: busyCPU{}})
 		l.RecordLatency(ms)
 		for range 600 {
 			r := l.Begin()
@@ -63,7 +63,7 @@ func TestBusyMachineDoesNotMakeAStoreDistant(t *testing.T) {
 // Queueing on a saturated link does not raise the latency. A lasting increase does in the end.
 func TestQueueingDoesNotRaiseTheLatency(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		l := &Link{}
+		l := &Path{}
 		l.RecordLatency(20 * ms)
 		for range quietRequests + 1 {
 			defer l.Begin().End()
@@ -85,7 +85,7 @@ func TestQueueingDoesNotRaiseTheLatency(t *testing.T) {
 
 func TestWorkOfANodeIsNoLatency(t *testing.T) {
 	for firstData, want := range map[time.Duration]time.Duration{50 * ms: ms, 260 * ms: 200 * ms} {
-		l := &Link{}
+		l := &Path{}
 		l.RecordLatency(ms)
 		for range latencySamples {
 			l.RecordFirstData(firstData, pieceSize)
@@ -98,7 +98,7 @@ func TestWorkOfANodeIsNoLatency(t *testing.T) {
 
 func TestTransferOfTheFirstDataIsNoLatency(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		l := &Link{}
+		l := &Path{}
 		l.RecordLatency(ms)
 		r := l.Begin()
 		time.Sleep(4 * time.Second)
@@ -114,11 +114,11 @@ func TestTransferOfTheFirstDataIsNoLatency(t *testing.T) {
 }
 
 func TestNearNodeDoesNotHideADistantStore(t *testing.T) {
-	for name, record := range map[string]func(*Link){
-		"through the node": func(l *Link) { l.RecordFirstData(260*ms, pieceSize) },
-		"direct":           func(l *Link) { l.RecordDirectData(200 * ms) },
+	for name, record := range map[string]func(*Path){
+		"through the node": func(l *Path) { l.RecordFirstData(260*ms, pieceSize) },
+		"direct":           func(l *Path) { l.RecordDirectData(200 * ms) },
 	} {
-		l := &Link{}
+		l := &Path{}
 		l.RecordLatency(ms)
 		record(l)
 		if got := l.Latency(); got != 200*ms {
@@ -128,7 +128,7 @@ func TestNearNodeDoesNotHideADistantStore(t *testing.T) {
 }
 
 func TestOneSlowResponseDoesNotMakeANodeDistant(t *testing.T) {
-	l := &Link{}
+	l := &Path{}
 	l.RecordLatency(ms)
 	l.RecordLatency(30 * ms)
 	l.RecordFirstData(50*ms, pieceSize)

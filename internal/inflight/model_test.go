@@ -49,7 +49,7 @@ type machine struct {
 
 type transfer struct {
 	share    *budget.Share
-	link     *inflight.Link
+	link     *inflight.Path
 	window   *inflight.Window
 	requests []*request
 	idle     []float64 // the congestion windows of unused connections
@@ -94,7 +94,7 @@ func (m *machine) join(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	link := m.budget.NewLink(inflight.Usual)
+	link := m.budget.NewPath(inflight.Usual)
 	link.RecordLatency(m.rtt)
 	window := inflight.NewWindow(link, inflight.Usual, share.Requests(requestMemory))
 	m.transfers = append(m.transfers, &transfer{share: share, link: link, window: window})

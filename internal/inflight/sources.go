@@ -16,7 +16,7 @@ type Sources struct {
 }
 
 // Total returns how many requests to all sources may be in flight once the transfer has started one on l.
-func (s Sources) Total(l *Link) int {
+func (s Sources) Total(l *Path) int {
 	if s.Peers || s.Active > 1 {
 		return min(s.Affordable, SharedMax)
 	}
@@ -24,7 +24,7 @@ func (s Sources) Total(l *Link) int {
 }
 
 // Requests returns the transfer's window on l, where it has own requests in flight. The result is at least 1.
-func (s Sources) Requests(l *Link, own int) int {
+func (s Sources) Requests(l *Path, own int) int {
 	n := s.Fixed
 	if n == 0 {
 		n = l.Requests(SourceFloor)

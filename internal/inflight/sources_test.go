@@ -15,7 +15,7 @@ func TestSourcesDivideAWindow(t *testing.T) {
 		"a fixed number":  {Sources{Active: 1, Affordable: Max, Fixed: 5}, 30, 30, 5},
 		"other transfers": {Sources{Active: 1, Affordable: Max}, 30, 30, 3},
 	} {
-		l := &Link{open: c.open, control: controller{extra: 30 - SourceFloor}}
+		l := &Path{open: c.open, control: controller{extra: 30 - SourceFloor}}
 		if total, requests := c.sources.Total(l), c.sources.Requests(l, 3); total != c.total || requests != c.requests {
 			t.Errorf("%s: %d of %d requests, want %d of %d", name, requests, total, c.requests, c.total)
 		}

@@ -16,7 +16,7 @@ type Allowance interface {
 // Window limits the requests of one transfer to what its Link needs and its Allowance pays for. The first request is
 // always possible. A Window is safe for concurrent use.
 type Window struct {
-	link      *Link
+	link      *Path
 	floor     int
 	allowance Allowance
 
@@ -26,7 +26,7 @@ type Window struct {
 }
 
 // NewWindow returns a window that starts with floor slots. If link is nil, it keeps that size. allowance may be nil.
-func NewWindow(link *Link, floor int, allowance Allowance) *Window {
+func NewWindow(link *Path, floor int, allowance Allowance) *Window {
 	return &Window{link: link, floor: floor, allowance: allowance}
 }
 

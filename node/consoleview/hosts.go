@@ -11,7 +11,6 @@ import (
 	"loggia/api/console"
 	"loggia/api/resource"
 	"loggia/api/v1"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/hostview"
 	"loggia/node/reach"
@@ -58,14 +57,14 @@ func (s Views) addRollouts(ctx context.Context, r *reader, selected gallery.Subs
 
 func (r *reader) lastRollouts(image gallery.ImageRef) map[gallery.ChannelName]v1.ActiveRollout {
 	out := map[gallery.ChannelName]v1.ActiveRollout{}
-	for _, row := range state.Rollouts(r.view).OfImage(image) {
+	for _, row := range r.view.RolloutsOfImage(image) {
 		out[row.Channel] = v1.ActiveRollout{ID: strconv.FormatUint(row.ID, 10), Version: row.Version.String(), State: string(row.State)}
 	}
 	return out
 }
 
 func (r *reader) stoppedRollouts(now time.Time) (out []console.StoppedRollout) {
-	for _, row := range state.Rollouts(r.view).All() {
+	for _, row := range r.view.Rollouts() {
 		if !r.readsChannels(r.view.Image(row.Image)) {
 			continue
 		}
@@ -136,7 +135,7 @@ func (s Views) hostProblems(ctx context.Context, r *reader) (out []console.HostP
 // failedInHalts returns the failed hosts that the overview already accounts for with a halted rollout, optionally of one channel.
 func (r *reader) failedInHalts(sub gallery.SubscriptionID, channel string) map[string]bool {
 	names := map[string]bool{}
-	for _, row := range state.Rollouts(r.view).All() {
+	for _, row := range r.view.Rollouts() {
 		if row.Image.Subscription != sub || !row.Active() || row.Cause != gallery.RolloutByFailures ||
 			channel != "" && channel != row.String() || !r.readsChannels(r.view.Image(row.Image)) {
 			continue

@@ -112,7 +112,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 	versions := r.versions(image)
 	page.Summary, page.Retention = r.summary(image, versions), retentionOf(image)
 	if mirror := r.view.Mirror(ref); mirror != nil {
-		page.MirrorProblem = state.MirrorProblem(r.view, mirror, time.Now())
+		page.MirrorProblem = r.view.MirrorProblem(mirror, time.Now())
 	}
 	if len(versions) > 0 { // only if the caller may read at least one version
 		if page.RetentionBlocked, err = s.Board.RetentionBlocked(ctx, r.view, image); err != nil {

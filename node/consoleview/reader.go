@@ -106,7 +106,7 @@ func (r *reader) aliases(i *gallery.Image, versions []*gallery.ImageVersion) (ou
 				Name:          alias.Selector.String(),
 				Version:       v.Ref.Version.String(),
 				Regions:       len(alias.Regions),
-				FailedRollout: string(state.Rollouts(r.view).Outcome(v.Ref).FailedOn),
+				FailedRollout: string(r.view.RolloutOutcome(v.Ref).FailedOn),
 			})
 		}
 	}

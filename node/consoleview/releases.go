@@ -135,7 +135,7 @@ func latestRelease(v *state.View, image gallery.ImageRef) console.Release {
 // failedRollout returns the channel on which a version's rollout has failed, or "".
 func failedRollout(v *state.View, image gallery.ImageRef, version string) string {
 	number, _ := gallery.ParseVersion(version) // it is the text of a Version
-	return string(state.Rollouts(v).Outcome(gallery.VersionRef{ImageRef: image, Version: number}).FailedOn)
+	return string(v.RolloutOutcome(gallery.VersionRef{ImageRef: image, Version: number}).FailedOn)
 }
 
 // countRegion adds one region to a version's count. It ignores the empty version.
@@ -154,8 +154,8 @@ func (r *reader) mirrorProblems(now time.Time) (failing []console.FailingMirror,
 		if !r.readsImage(r.view.Image(m.Image)) {
 			continue
 		}
-		waiting = state.MirrorWait(r.view)
-		if problem := state.MirrorProblem(r.view, m, now); problem != "" {
+		waiting = r.view.MirrorWait()
+		if problem := r.view.MirrorProblem(m, now); problem != "" {
 			failing = append(failing, console.FailingMirror{
 				Error: problem,
 				Match: console.Match{

@@ -114,7 +114,7 @@ func summarize(v *state.View, row *gallery.ImageVersion, status v1.VersionStatus
 		Signed:       len(v.Signatures(row.Ref)) > 0,
 		EndOfLife:    row.Publishing.EndOfLife,
 	}
-	out.FailedRollout = string(state.Rollouts(v).Outcome(row.Ref).FailedOn)
+	out.FailedRollout = string(v.RolloutOutcome(row.Ref).FailedOn)
 	out.Imports = status.Imports
 	use := v.Downloads(row.Ref)
 	out.Downloads = use.Count

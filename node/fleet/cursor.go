@@ -25,14 +25,14 @@ type release struct {
 }
 
 func (t release) value(v *state.View) string {
-	if state.CheckDownloads(v) != nil {
+	if v.CheckDownloads() != nil {
 		return "held"
 	}
 	row, err := t.assignment.Resolve(v, t.region)
 	if err != nil {
 		return string(gallery.KindOf(err))
 	}
-	text := fmt.Append(nil, row.Ref, state.RevocationUndone(v, row.Ref))
+	text := fmt.Append(nil, row.Ref, v.RevocationUndone(row.Ref))
 	if resumed := t.assignment.Resumed; resumed > 0 {
 		text = fmt.Appendf(text, " resumed at %d", resumed)
 	}
@@ -58,7 +58,7 @@ type waves struct {
 }
 
 func (t waves) value(v *state.View) string {
-	if r := state.Rollouts(v).Of(t.image, t.channel); r.Active() {
+	if r := v.Rollout(t.image, t.channel); r.Active() {
 		return fmt.Sprint(r.ID, r.State, r.Resumed, len(r.Waves), r.Waves[len(r.Waves)-1].Hosts)
 	}
 	return ""
@@ -73,7 +73,7 @@ type revocation struct{ version gallery.VersionRef }
 const unknownVersion = "unknown"
 
 func (t revocation) value(v *state.View) string {
-	switch undone := state.RevocationUndone(v, t.version); {
+	switch undone := v.RevocationUndone(t.version); {
 	case v.Version(t.version) == nil:
 		return unknownVersion
 	case v.Revocation(t.version) != nil: // also in quarantine, since the host may already hold it
@@ -92,7 +92,7 @@ type holding struct {
 }
 
 func (t holding) value(v *state.View) string {
-	if state.HeldRevoked(v, t.image, t.held) {
+	if v.HeldRevoked(t.image, t.held) {
 		return "revoked"
 	}
 	return ""
@@ -102,7 +102,7 @@ func (t holding) value(v *state.View) string {
 func resolveNames(v *state.View, host *gallery.Host, report *command.HostReport) []*state.Followed {
 	names := make([]*state.Followed, len(report.Images))
 	for i, image := range report.Images {
-		if followed, ok := state.HostFollows(v, host, image.Follow); ok {
+		if followed, ok := v.HostFollows(host, image.Follow); ok {
 			names[i] = &followed
 		}
 	}
@@ -118,7 +118,7 @@ func topicsOf(v *state.View, host *gallery.Host, report *command.HostReport, nam
 			continue
 		}
 		if !image.Retired {
-			all = append(all, release{state.Assign(v, host, *followed, report.Images), report.Agent.Region},
+			all = append(all, release{v.Assign(host, *followed, report.Images), report.Agent.Region},
 				waves{followed.Image, followed.Selector.Channel})
 		}
 		numbers := []string{image.Current, image.Target}
@@ -184,13 +184,13 @@ func (c *valueCache) revokedIn(v, own *state.View, host *gallery.Host, report *c
 	for i, image := range report.Images {
 		for _, held := range image.Versions {
 			if names[i] != nil && c.of(v, holding{names[i].Image, held}) != "" ||
-				names[i] == nil && state.HostHoldsRevoked(own, host, image.Follow, held) {
+				names[i] == nil && own.HostHoldsRevoked(host, image.Follow, held) {
 				revoked = append(revoked, v1.RevokedVersion{Follow: image.Follow, Version: held.Version, Root: held.Root})
 			}
 		}
 	}
 	for _, held := range unlisted { // without a watch, so they are noticed when the poll ends
-		if state.HostHoldsRevoked(v, host, held.Follow, gallery.HeldVersion{Version: held.Version, Root: held.Root}) {
+		if v.HostHoldsRevoked(host, held.Follow, gallery.HeldVersion{Version: held.Version, Root: held.Root}) {
 			revoked = append(revoked, held)
 		}
 	}

@@ -86,7 +86,7 @@ func countRollouts(view *state.View) (rollouts, attention, members map[string]in
 	ready := 0
 	updating := 0
 	failed := 0
-	for _, r := range state.Rollouts(view).All() {
+	for _, r := range view.Rollouts() {
 		rollouts[string(r.State)]++
 		if hostview.NeedsAttention(view, r) {
 			attention[string(r.State)]++

@@ -65,14 +65,14 @@ func (f *Fleet) leader() (gallery.NodeID, bool) {
 // offers returns what a host should hold. v was read after the request's barrier. Whatever is in doubt gets no offer, so
 // that the agent's lookup applies the rules for stale nodes, download holds and scopes.
 func (p *poll) offers(v *state.View, host *gallery.Host, names []*state.Followed) (all []v1.Offer) {
-	if p.barrier == nil || !p.barrier.confirmed || state.CheckDownloads(v) != nil {
+	if p.barrier == nil || !p.barrier.confirmed || v.CheckDownloads() != nil {
 		return nil
 	}
 	for i, image := range p.report.Images {
 		if names[i] == nil || image.Retired {
 			continue
 		}
-		t := release{state.Assign(v, host, *names[i], p.report.Images), p.report.Agent.Region}
+		t := release{v.Assign(host, *names[i], p.report.Images), p.report.Agent.Region}
 		key := offerKey{host.Ref.Subscription, image.Follow, observation{t, p.fleet.values.of(v, t)}}
 		shared, found := p.barrier.offers.Load(key)
 		if !found {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
-
-	"loggia/fsm/state"
 )
 
 // syncOfFirstAgent is a request of release 0.4.0, the first with an agent. Its verbs are the root and the cursor.
@@ -16,7 +14,7 @@ const syncOfFirstAgent = `{"report":{"machine":"m","session":"s","sequence":1,"h
 func TestOldAgentIsServedAndLearnsOfARevocation(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		held := c.publish(1)
-		root := state.OSRoot(c.View(), c.View().Version(held))
+		root := c.View().OSRoot(c.View().Version(held))
 		a := c.addHost("old")
 		first := ended(a.send(0, fmt.Appendf(nil, syncOfFirstAgent, root, "")))
 		if first.status != http.StatusOK || len(first.Revoked) != 0 || a.status().Agent.Version != "v0.4.0" {

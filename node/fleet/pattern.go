@@ -45,14 +45,14 @@ func matchesOf(v, own *state.View, host *gallery.Host, report v1.AgentReport) (m
 		if err != nil || selector.Number != nil || !patternInScope(own, host, galleryName, image) {
 			continue
 		}
-		g, audience := state.HostGallery(own, host.Ref.Subscription, galleryName)
+		g, audience := own.HostGallery(host.Ref.Subscription, galleryName)
 		t := listing{g.Ref, selector.Channel, audience}
 		topics = append(topics, t)
 		for _, name := range t.names(v) {
 			follow := galleryName + "/" + string(name) + "/" + last
 			fits := len(matches[pattern]) < v1.MaxSyncMatches-v1.MaxReportImages ||
 				slices.ContainsFunc(report.Images, func(i v1.ImageReport) bool { return strings.EqualFold(i.Follow, follow) })
-			if fits && state.HostReads(v, host, galleryName, name) {
+			if fits && v.HostReads(host, galleryName, name) {
 				matches[pattern] = append(matches[pattern], string(name))
 			}
 		}
@@ -63,6 +63,6 @@ func matchesOf(v, own *state.View, host *gallery.Host, report v1.AgentReport) (m
 // patternInScope reports whether a name is a pattern for a gallery of which the host may read something.
 func patternInScope(v *state.View, host *gallery.Host, galleryName string, image gallery.ImageName) bool {
 	return image == "*" && slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool {
-		return strings.EqualFold(s.Gallery, galleryName) && state.HostGrant(v, host.Ref.Subscription, s) != ""
+		return strings.EqualFold(s.Gallery, galleryName) && v.HostGrant(host.Ref.Subscription, s) != ""
 	})
 }

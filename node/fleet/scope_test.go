@@ -5,7 +5,6 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
 )
@@ -13,7 +12,7 @@ import (
 // hold reports a version as current, with its root.
 func (a *agent) hold(follow string, ref gallery.VersionRef) *agent {
 	image := &a.install(ref.Version.String()).report.Images[0]
-	image.Follow, image.Versions[0].Root = follow, state.OSRoot(a.c.View(), a.c.View().Version(ref))
+	image.Follow, image.Versions[0].Root = follow, a.c.View().OSRoot(a.c.View().Version(ref))
 	return a
 }
 
@@ -22,7 +21,7 @@ func (a *agent) expectRevoked(when string, want bool) {
 	a.c.T.Helper()
 	told := len(a.sync(0).Revoked) == 1
 	image := a.status().Images[0]
-	listed := len(image.Versions) == 1 && state.HostHoldsRevoked(a.c.View(), &a.host, image.Follow, image.Versions[0])
+	listed := len(image.Versions) == 1 && a.c.View().HostHoldsRevoked(&a.host, image.Follow, image.Versions[0])
 	if told != want || listed != want {
 		a.c.T.Errorf("%s: host %s was told: %t, is listed: %t, want %t", when, a.host.Ref.Name, told, listed, want)
 	}

@@ -123,9 +123,9 @@ func (g *Guard) readHead(ctx context.Context, name string, store blobstore.Store
 		return nil, err
 	}
 	head, _ := catalog.Decode(k, object, nil) // an unreadable head still has its position in its key
-	e = &evidence{source: from, witness: "the catalog of store " + name}
+	e = &evidence{source: from, reporter: "the catalog of store " + name}
 	if self := g.o.State.View().Node(g.o.Self); self != nil {
-		e.witness = fmt.Sprintf("the catalog of store %s/%s", self.Region, name)
+		e.reporter = fmt.Sprintf("the catalog of store %s/%s", self.Region, name)
 	}
 	e.stamp, e.proof = g.stampOfHead(k, head)
 	g.add(e)

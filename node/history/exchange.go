@@ -31,8 +31,8 @@ type request struct {
 	// Leader asks whether the receiver has a leader.
 	Leader bool `json:"leader,omitempty"`
 	// Head is the stamp of a catalog that the sender's history lacks, and Witness describes that catalog.
-	Head    *stamp `json:"head,omitempty"`
-	Witness string `json:"witness,omitempty"`
+	Head     *stamp `json:"head,omitempty"`
+	Reporter string `json:"witness,omitempty"`
 
 	// Address is the sender's. A receiver of another generation asks there in turn.
 	Address   string     `json:"address,omitempty"`
@@ -162,7 +162,7 @@ func (g *Guard) respond(ctx context.Context, r request) response {
 		out.Removed = (lost || slices.Contains(cluster.Removed, r.Node)) && g.outOfRaft(r.Node)
 		out.Resumed = g.resumedAt(cluster)
 	case r.Head != nil:
-		g.add(&evidence{source: source{kind: fromRelay, name: string(r.Node)}, stamp: *r.Head, witness: r.Witness, proof: true})
+		g.add(&evidence{source: source{kind: fromRelay, name: string(r.Node)}, stamp: *r.Head, reporter: r.Reporter, proof: true})
 	case r.DialBack && r.Node != g.o.Self:
 		ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 		defer cancel()

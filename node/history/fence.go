@@ -105,12 +105,12 @@ func (g *Guard) stopOutdatedLocked(e *evidence, shared uint64) {
 	for _, other := range g.evidence {
 		if other.kind == fromPeer && (other.verdict == behind || other.verdict == outdated) && other.Index >= e.Index {
 			advice = fmt.Sprintf("continue from %s, which has the changes: run `loggia members remove %s` there if it has a leader, "+
-				"and otherwise stop it and run `loggia operator recover --lost %[2]s` on its data directory", other.witness, g.o.Self)
+				"and otherwise stop it and run `loggia operator recover --lost %[2]s` on its data directory", other.reporter, g.o.Self)
 		}
 	}
 	reason := fmt.Errorf("this node's state is outdated: %s has changes up to %s (Raft index %d) that its history lacks. A data "+
 		"directory was rolled back or copied, for example from a VM snapshot. Put the newest one back, or %s",
-		e.witness, printable.Time(e.Time), e.Index, advice)
+		e.reporter, printable.Time(e.Time), e.Index, advice)
 	// A process that was resumed from saved memory cannot tell at which entry that happened.
 	g.stopLocked(reason, &Lapse{Shared: min(shared, g.resumed)}, e)
 }

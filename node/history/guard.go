@@ -128,9 +128,9 @@ const (
 type evidence struct {
 	source
 	stamp
-	witness string // for messages, as the subject of a sentence
-	proof   bool   // it is signed
-	uptime  spans  // of a member
+	reporter string // for messages, as the subject of a sentence
+	proof    bool   // it is signed
+	uptime   spans  // of a member
 
 	// These fields are set only for a peer with a later generation.
 	successor *successor
@@ -424,14 +424,14 @@ func (s stamp) position() consensus.Position { return consensus.Position{Index: 
 func (e *evidence) holdReason() error {
 	if e.removed && e.successor.Node != "" {
 		return fmt.Errorf("this node holds downloads and writes, because a recovery has removed it, as %s confirms. It continues if "+
-			"it reaches a quorum that was running during that recovery. %s", e.witness, joinAdvice)
+			"it reaches a quorum that was running during that recovery. %s", e.reporter, joinAdvice)
 	}
 	if e.removed {
 		return fmt.Errorf("this node holds downloads and writes, because %s belongs to a restored cluster that has replaced it. %s "+
-			"If that cluster is a drill, stop it and restart this node", e.witness, joinAdvice)
+			"If that cluster is a drill, stop it and restart this node", e.reporter, joinAdvice)
 	}
 	return fmt.Errorf("this node holds downloads and writes, because %s has changes up to %s that it lacks. It continues once it "+
-		"has caught up: check with `loggia status` that a quorum of voters is running", e.witness, printable.Time(e.Time))
+		"has caught up: check with `loggia status` that a quorum of voters is running", e.reporter, printable.Time(e.Time))
 }
 
 // hasLeft reports whether the node has applied its own removal, and no longer receives Raft entries.

@@ -90,7 +90,7 @@ func recently() time.Time { return time.Now().Add(-contactInterval) }
 
 func peerEvidence(address string, s stamp) *evidence {
 	from := source{kind: fromPeer, name: address}
-	return &evidence{source: from, stamp: s, witness: "the node at " + address, proof: true, verdict: behind}
+	return &evidence{source: from, stamp: s, reporter: "the node at " + address, proof: true, verdict: behind}
 }
 
 // learn acts on the response from an address. A node believes only the responses to its own requests, so a drill or a copy
@@ -305,7 +305,7 @@ func (g *Guard) raftRefusal(address string) error {
 		}
 		votesHere := g.isVoter(e.Node) && !e.removed
 		if e.name == address || votesHere && !g.raft.IsLeader() {
-			return fmt.Errorf("this node's log lacks entry %d, which %s has applied", e.Index, e.witness)
+			return fmt.Errorf("this node's log lacks entry %d, which %s has applied", e.Index, e.reporter)
 		}
 	}
 	return g.stopped
@@ -348,7 +348,7 @@ func (g *Guard) relay(e *evidence) {
 	var calls sync.WaitGroup
 	for _, n := range g.o.State.View().Nodes("") {
 		if n.ID != g.o.Self {
-			calls.Go(func() { _, _ = g.o.ask(ctx, n.Address, request{Head: &e.stamp, Witness: e.witness}) })
+			calls.Go(func() { _, _ = g.o.ask(ctx, n.Address, request{Head: &e.stamp, Reporter: e.reporter}) })
 		}
 	}
 	calls.Wait()

@@ -40,13 +40,13 @@ func (f *Fleet) granted(host *gallery.Host, s gallery.HostScope) bool {
 	key := grantKey{host.Ref.Subscription, s}
 	live, known := f.grants[key]
 	if !known {
-		live = state.HostGrant(f.view, key.subscription, s) != ""
+		live = f.view.HostGrant(key.subscription, s) != ""
 		f.grants[key] = live
 	}
 	return live
 }
 
-// reads is state.HostReads with a cache.
+// reads is View.HostReads with a cache.
 func (f *Fleet) reads(host *gallery.Host, n *name) bool {
 	return slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool {
 		return s.Includes(n.gallery, n.image) && f.granted(host, s)
@@ -59,15 +59,15 @@ func follows(host *gallery.Host, n *name, r *gallery.HostImage) bool {
 	return len(r.Versions) > 0 || slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool { return s.Includes(n.gallery, n.image) })
 }
 
-// isRevoked is state.HostHoldsRevoked. Its result is the same for all hosts that can read the image, and is cached for those.
+// isRevoked is View.HostHoldsRevoked. Its result is the same for all hosts that can read the image, and is cached for those.
 func (f *Fleet) isRevoked(host *gallery.Host, n *name, follow string, held gallery.HeldVersion) bool {
 	if !f.reads(host, n) {
-		return state.HostHoldsRevoked(f.view, host, follow, held)
+		return f.view.HostHoldsRevoked(host, follow, held)
 	}
 	key := heldKey{n, held}
 	revoked, known := f.revoked[key]
 	if !known {
-		revoked = state.HostHoldsRevoked(f.view, host, follow, held)
+		revoked = f.view.HostHoldsRevoked(host, follow, held)
 		f.revoked[key] = revoked
 	}
 	return revoked
@@ -261,7 +261,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 		if e.name.rollout != nil && !e.pinned && !r.Retired {
 			image.AwaitsRollout = e.awaitedRollout()
 			image.Halted = e.name.rollout.State == gallery.RolloutHalted && r.Current == e.name.rollout.Version.String()
-			if member := state.Rollouts(f.view).Member(e.name.rollout, s.host.ID); member != nil {
+			if member := f.view.RolloutMember(e.name.rollout, s.host.ID); member != nil {
 				image.Wave = member.Wave + 1
 			}
 		}

@@ -105,7 +105,7 @@ func (f *Fleet) refusedMatches(s summary, include func(*gallery.Host, *gallery.H
 			continue
 		}
 		galleryName, star, selector := gallery.SplitFollow(pattern.Follow)
-		g, _ := state.HostGallery(f.view, s.host.Ref.Subscription, galleryName)
+		g, _ := f.view.HostGallery(s.host.Ref.Subscription, galleryName)
 		if star != "*" || g == nil {
 			continue
 		}

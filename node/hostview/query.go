@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	v1 "loggia/api/v1"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/paging"
 )
@@ -181,7 +180,7 @@ func (f *Fleet) describeRestricted(s summary, q *Query) v1.Host {
 // root returns the root of a version's OS disk, or "" if the version does not exist.
 func (f *Fleet) root(ref gallery.VersionRef) string {
 	if row := f.view.Version(ref); row != nil {
-		return state.OSRoot(f.view, row)
+		return f.view.OSRoot(row)
 	}
 	return ""
 }
@@ -195,7 +194,7 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 		version, root = number.String(), f.root(gallery.VersionRef{ImageRef: image, Version: *number})
 	}
 
-	for _, host := range state.PinnedHosts(f.view, image) {
+	for _, host := range f.view.PinnedHosts(image) {
 		if pin := host.Pin(image).Version; number != nil && pin.Version == *number && f.view.Revocation(pin) == nil {
 			out.Pinned++
 		}
@@ -203,7 +202,7 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 
 	isCurrent := map[*gallery.HostStatus]bool{}
 	fails := map[*gallery.HostStatus]bool{}
-	for follower := range state.Followers(f.view, image) {
+	for follower := range f.view.Followers(image) {
 		r := follower.Report
 		status := follower.Status
 		host := f.view.Host(status.Host)
@@ -229,7 +228,7 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 	out.Failed = len(fails)
 	if number != nil {
 		ref := gallery.VersionRef{ImageRef: image, Version: *number}
-		out.Passed, out.Warning = state.Rollouts(f.view).Passed(ref), f.versionWarning(ref, out.Failed)
+		out.Passed, out.Warning = f.view.HostsPassed(ref), f.versionWarning(ref, out.Failed)
 	}
 	for status, current := range isCurrent {
 		out.Hosts++

@@ -11,7 +11,6 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/hostview"
 	"loggia/node/status"
@@ -56,7 +55,7 @@ func (s site) holding(selector string, majors ...uint32) gallery.HostImage {
 	r, v := gallery.HostImage{Follow: "g/i/" + selector}, s.Machine.View()
 	for _, major := range majors {
 		row := v.Version(s.ref(major))
-		r.Versions = append(r.Versions, gallery.HeldVersion{Version: row.Ref.Version.String(), Root: state.OSRoot(v, row)})
+		r.Versions = append(r.Versions, gallery.HeldVersion{Version: row.Ref.Version.String(), Root: v.OSRoot(row)})
 		r.Current = r.Versions[0].Version
 	}
 	return r

@@ -51,15 +51,15 @@ func (f *Fleet) name(sub gallery.SubscriptionID, follow string) *name {
 	}
 	n = &name{releases: map[releaseKey]release{}}
 	n.gallery, n.image, n.selector = gallery.SplitFollow(follow)
-	n.followed, n.imageExists = state.ResolveFollow(f.view, sub, follow)
+	n.followed, n.imageExists = f.view.ResolveFollow(sub, follow)
 	channel := n.followed.Selector.Channel
 	n.exists = n.imageExists && (channel == "" || f.view.Channel(n.followed.Image, channel) != nil)
-	if r := state.Rollouts(f.view).Of(n.followed.Image, channel); r.Active() && n.followed.Audience == state.Owner {
+	if r := f.view.Rollout(n.followed.Image, channel); r.Active() && n.followed.Audience == state.Owner {
 		n.rollout = r
 	}
 	if c := f.view.Channel(n.followed.Image, channel); c != nil && n.followed.Audience == state.Owner {
 		// Whoever revokes a version goes on to wait until the hosts have left it.
-		if r := state.Rollouts(f.view).Undone(c); r != nil && r.Cause != gallery.RolloutByRevocation {
+		if r := f.view.UndoneRollout(c); r != nil && r.Cause != gallery.RolloutByRevocation {
 			n.undone = r.Version.String()
 		}
 	}
@@ -70,7 +70,7 @@ func (f *Fleet) name(sub gallery.SubscriptionID, follow string) *name {
 // release returns what was released for an existing name on a host. That is its pin, the version of its wave or the
 // channel's newest unrevoked entry for its region, whether or not it has arrived. Otherwise it is what the name resolves to.
 func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) release {
-	assignment := state.Assign(f.view, host, n.followed, nil)
+	assignment := f.view.Assign(host, n.followed, nil)
 	out, known := n.releases[releaseKey{assignment, region}]
 	if known {
 		return out
@@ -100,9 +100,9 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 
 	if row != nil {
 		out.version = row.Ref.Version.String()
-		out.root = state.OSRoot(f.view, row)
+		out.root = f.view.OSRoot(row)
 		out.importing = len(row.Imports) > 0
-		out.content = state.Rollouts(f.view).Content(row.Ref)
+		out.content = f.view.VersionContent(row.Ref)
 		for _, signature := range f.view.Signatures(row.Ref) {
 			if signature.Created.After(out.signed) {
 				out.signed = signature.Created
@@ -148,7 +148,7 @@ func (f *Fleet) channelTarget(c *gallery.Channel, region gallery.RegionName, aud
 
 // incomingLatest returns the version that will replace the present latest once it is replicated to a region, or "".
 func (f *Fleet) incomingLatest(n state.Followed, region gallery.RegionName, present *gallery.ImageVersion) string {
-	for _, row := range state.LatestCandidates(f.view, n.Image, region) {
+	for _, row := range f.view.LatestCandidates(n.Image, region) {
 		if row == present {
 			break
 		}

@@ -13,7 +13,7 @@ import (
 func (f *Fleet) versionWarning(ref gallery.VersionRef, failing int) string {
 	var facts []string
 	advice := "test it before it reaches more hosts"
-	if channel := state.Rollouts(f.view).Outcome(ref).FailedOn; channel != "" {
+	if channel := f.view.RolloutOutcome(ref).FailedOn; channel != "" {
 		facts = append(facts, "failed its rollout on "+string(channel))
 	}
 	if failing > 0 {
@@ -33,7 +33,7 @@ func (f *Fleet) PlanWarnings(r *gallery.Rollout) (warnings []string) {
 		warn("%s", text)
 	}
 
-	hosts, _ := state.Rollouts(f.view).Hosts(r)
+	hosts, _ := f.view.RolloutHosts(r)
 	online := count(hosts, func(h state.RolloutHost) bool { return h.Status.Online })
 	reached := 0
 	for i, wave := range r.Plan.Waves {
@@ -70,7 +70,7 @@ func (f *Fleet) latestFollowers(r *gallery.Rollout) int {
 	hosts := map[*gallery.HostStatus]bool{}
 	latest := r.Image.String() + "/latest"
 	version := r.Version.String()
-	for h := range state.Followers(f.view, r.Image) {
+	for h := range f.view.Followers(r.Image) {
 		if strings.EqualFold(h.Report.Follow, latest) {
 			if e := f.evaluateName(f.view.Host(h.Status.Host), h.Status, h.Report); e.version == version || e.incoming == version {
 				hosts[h.Status] = true

@@ -51,7 +51,7 @@ func (f *Fleet) progress(r *gallery.Rollout) Progress {
 		p.waves = append(p.waves, map[string][]string{})
 	}
 
-	p.hosts, p.pinned = state.Rollouts(f.view).Hosts(r)
+	p.hosts, p.pinned = f.view.RolloutHosts(r)
 	name := r.String()
 	version := r.Version.String()
 	damaged := failedRegions(f.view, r)
@@ -251,7 +251,7 @@ func (f *Fleet) describeRollout(r *gallery.Rollout) v1.WaveRollout {
 		p.addTo(&out)
 		out.Warnings = f.lastingWarnings(r, p.hosts)
 	} else if r.Cause != gallery.RolloutByRevocation && slices.Contains(r.Aborted, r.Version) {
-		hosts, _ := state.Rollouts(f.view).Hosts(r)
+		hosts, _ := f.view.RolloutHosts(r)
 		out.Warnings = f.lastingWarnings(r, hosts)
 	}
 	return out

@@ -51,8 +51,8 @@ func endedIn(v *state.View) (e Ended) {
 	}
 	slices.Sort(e.OperatorTokens)
 	e.JoinTokens = count(v.JoinTokens(), func(t *gallery.JoinToken) bool { return t.Uses > 0 && now.Before(t.Expires) })
-	e.JoinTokens += count(state.HostJoinTokens(v, ""), func(t *gallery.HostJoinToken) bool {
-		return state.HostJoinObstacle(v, t, now) == ""
+	e.JoinTokens += count(v.HostJoinTokens(""), func(t *gallery.HostJoinToken) bool {
+		return v.HostJoinObstacle(t, now) == ""
 	})
 	e.URLs = count(v.AllDownloadURLs(), func(u *gallery.DownloadURL) bool { return now.Before(u.Expires) })
 	for _, s := range v.AllSnapshots() {

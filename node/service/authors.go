@@ -21,7 +21,7 @@ func authorName(v *state.View, sub gallery.SubscriptionID, id string) string {
 // channelHistory returns the moves of a channel, newest first. With setbacks, it adds the rollouts that were halted or aborted.
 func channelHistory(v *state.View, c *gallery.Channel, setbacks bool) []gallery.ChannelMove {
 	moves := slices.Clone(c.History)
-	if r := state.Rollouts(v).Of(c.Image, c.Name); r != nil && setbacks {
+	if r := v.Rollout(c.Image, c.Name); r != nil && setbacks {
 		moves = append(moves, r.Setbacks...)
 		// A move that aborts a rollout has the abort's time, and stays in front of it.
 		slices.SortStableFunc(moves, func(a, b gallery.ChannelMove) int { return b.Time.Compare(a.Time) })

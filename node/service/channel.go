@@ -54,17 +54,17 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 		ETag:        strconv.FormatUint(c.ETag, 10),
 	}
 
-	rollout := state.Rollouts(v).Of(c.Image, c.Name)
+	rollout := v.Rollout(c.Image, c.Name)
 	out.Rollout = hostview.Active(rollout)
 	endedByLastChange := rollout != nil && rollout.ETag == c.ETag
 	if endedByLastChange && (rollout.Cause == gallery.RolloutByMove || rollout.Cause == gallery.RolloutByRollback) {
 		out.AbortedRollout = rollout.Version.String()
-	} else if state.Rollouts(v).Undone(c) != nil {
+	} else if v.UndoneRollout(c) != nil {
 		out.UndoneRollout = rollout.Version.String()
 	}
 
 	for _, region := range v.Regions() {
-		if state.WitnessRegion(v, region.Name) {
+		if v.WitnessRegion(region.Name) {
 			continue
 		}
 		p := v.ChannelPosition(c, region.Name, state.Owner)

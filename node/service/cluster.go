@@ -63,7 +63,7 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 	out := v1.Region{
 		Name:       string(r.Name),
 		Restricted: r.Restricted,
-		Witness:    state.WitnessRegion(v, r.Name),
+		Witness:    v.WitnessRegion(r.Name),
 		Nodes:      len(v.Nodes(r.Name)),
 		Stores:     []v1.Store{},
 		Limits:     limitsOf(v, r.Name),
@@ -258,7 +258,7 @@ func (s *Cluster) ResumeExpiry(ctx context.Context, in v1.ResumeExpiryRequest) e
 
 // ResumeDownloads releases the hold that a recovery can set.
 func (s *Cluster) ResumeDownloads(ctx context.Context) error {
-	if state.CheckDownloads(s.o.State.View()) == nil {
+	if s.o.State.View().CheckDownloads() == nil {
 		return nil
 	}
 	_, err := s.propose(ctx, &command.DownloadHold{})

@@ -35,7 +35,7 @@ func (s *Directory) RegionRows(context.Context) ([]gallery.Region, error) {
 // Locations lists the regions to offer for new resources, which are all but those of witnesses.
 func (s *Directory) Locations(context.Context) ([]gallery.Region, error) {
 	v := s.o.State.View()
-	return slices.DeleteFunc(values(v.Regions()), func(r gallery.Region) bool { return state.WitnessRegion(v, r.Name) }), nil
+	return slices.DeleteFunc(values(v.Regions()), func(r gallery.Region) bool { return v.WitnessRegion(r.Name) }), nil
 }
 
 // currentSubscription returns the subscription of the request's scope, or else the cluster's default.

@@ -95,7 +95,7 @@ func (s *Encryption) DeleteEncryptionSet(ctx context.Context, ref gallery.Encryp
 func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVersion, before []gallery.DiskEncryption) error {
 	v := s.o.State.View()
 	for _, d := range row.Encryption {
-		if state.SetIsGiven(v, row.Ref, d.Set) ||
+		if v.EncryptionSetIsGiven(row.Ref, d.Set) ||
 			slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
 			continue
 		}

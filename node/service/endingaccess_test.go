@@ -12,7 +12,6 @@ import (
 	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/feature"
@@ -165,7 +164,7 @@ func TestSASURLAndItsCreatorsToken(t *testing.T) {
 
 		row := c.Machine.View().Snapshot(ref)
 		works := func() bool { return c.Rights.SASCreatorAllowed(row, row.Access[0].ID) }
-		swept := state.ExpiredTokens(c.Machine.View(), time.Now().Add(gallery.ExpiredTokenHistory), 10).Access
+		swept := c.Machine.View().ExpiredTokens(time.Now().Add(gallery.ExpiredTokenHistory), 10).Access
 		if !works() || ends && len(swept) > 0 {
 			t.Errorf("version %d: the token's expiry ends the URL", version)
 		}

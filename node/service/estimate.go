@@ -121,7 +121,7 @@ func checkEstimated(ctx context.Context, v *state.View, row, old *gallery.ImageV
 		if _, err := optionalRegion(v, string(set.Region), "targetRegions"); err != nil {
 			return err
 		}
-		if state.WitnessRegion(v, set.Region) {
+		if v.WitnessRegion(set.Region) {
 			return errorf(gallery.ErrInvalid, "region %q has only a witness, which stores no images; use other regions", set.Region)
 		}
 		if _, err := gallery.Slots(set, values(v.Stores(set.Region))); err != nil {

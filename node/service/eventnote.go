@@ -155,7 +155,7 @@ func hostNote(v *state.View, c command.Command) string {
 		}
 		return "create: " + hostChanges(&gallery.Host{}, &c.Host)
 	case *command.HostJoin:
-		if t := state.HostJoinToken(v, c.Token); t != nil && t.Subscription == c.Ref.Subscription {
+		if t := v.HostJoinToken(c.Token); t != nil && t.Subscription == c.Ref.Subscription {
 			return "create: " + hostChanges(&gallery.Host{}, t.Host(c.Ref.Name, c.ID, c.Credential))
 		}
 	}

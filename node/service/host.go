@@ -164,7 +164,7 @@ func (s *Hosts) setScope(ctx context.Context, v *state.View, row *gallery.Host, 
 			return err
 		}
 		same := func(other gallery.HostScope) bool { return strings.EqualFold(other.String(), name) }
-		if i := slices.IndexFunc(old, same); i >= 0 && state.HostGrant(v, sub, old[i]) != "" {
+		if i := slices.IndexFunc(old, same); i >= 0 && v.HostGrant(sub, old[i]) != "" {
 			entry = old[i]
 		} else if entry, err = s.bindScope(ctx, v, sub, entry); err != nil {
 			return err
@@ -182,7 +182,7 @@ func (s *Hosts) bindScope(ctx context.Context, v *state.View, sub gallery.Subscr
 	if err := s.checkReads(ctx, v, sub, entry); err != nil {
 		return entry, err
 	}
-	g, audience := state.HostGallery(v, sub, entry.Gallery)
+	g, audience := v.HostGallery(sub, entry.Gallery)
 	if g == nil {
 		return entry, errorf(gallery.ErrNotFound, "gallery %q does not exist; see loggia gallery list", entry.Gallery)
 	}
@@ -204,7 +204,7 @@ func (s *Hosts) bindScope(ctx context.Context, v *state.View, sub gallery.Subscr
 // checkReads requires that the caller can read all that an entry of a scope names.
 func (s *Hosts) checkReads(ctx context.Context, v *state.View, sub gallery.SubscriptionID, entry gallery.HostScope) error {
 	if name, shared := gallery.ParseSharedName(entry.Gallery); shared {
-		if g, _ := state.HostGallery(v, sub, entry.Gallery); g != nil {
+		if g, _ := v.HostGallery(sub, entry.Gallery); g != nil {
 			if _, ok := s.sharing.consumerView(ctx, v, g, sub); ok {
 				return nil
 			}
@@ -237,7 +237,7 @@ func (s *Hosts) checkMayHaveCredential(ctx context.Context, v *state.View, row *
 	sub := row.Ref.Subscription
 	for _, entry := range row.Scope {
 		_, shared := gallery.ParseSharedName(entry.Gallery)
-		lapsed := state.HostGrant(v, sub, entry) == ""
+		lapsed := v.HostGrant(sub, entry) == ""
 		if lapsed && (!shared || s.o.Access.AllowedWithin(ctx, v.Subscription(sub), readSharedAction)) {
 			continue
 		}

@@ -16,7 +16,6 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
 )
@@ -53,7 +52,7 @@ func (f fleet) holding(majors ...uint32) gallery.HostImage {
 	r, v := gallery.HostImage{Follow: "g/i/stable"}, f.Machine.View()
 	for _, major := range majors {
 		row := v.Version(f.version(major))
-		r.Versions = append(r.Versions, gallery.HeldVersion{Version: row.Ref.Version.String(), Root: state.OSRoot(v, row)})
+		r.Versions = append(r.Versions, gallery.HeldVersion{Version: row.Ref.Version.String(), Root: v.OSRoot(row)})
 		r.Current = r.Versions[0].Version
 	}
 	return r
@@ -344,7 +343,7 @@ func TestHostsSurviveASnapshot(t *testing.T) {
 	f.Must(nil, restored.Restore(&snapshot))
 	v := restored.View()
 	if v.Hash() != f.Machine.View().Hash() || !reflect.DeepEqual(v.HostByID(host.ID), host) || v.HostCount(memservice.Subscription) != 1 ||
-		state.HostGrant(v, memservice.Subscription, host.Scope[0]) == "" || len(slices.Collect(state.Followers(v, f.image.Ref))) != 1 {
+		v.HostGrant(memservice.Subscription, host.Scope[0]) == "" || len(slices.Collect(v.Followers(f.image.Ref))) != 1 {
 		t.Errorf("restored %+v, want %+v with its scope and report", v.HostByID(host.ID), host)
 	}
 }

@@ -43,7 +43,7 @@ func (s *core) completeVersion(ctx context.Context, v *state.View, w resource.Wr
 		return out
 	}
 
-	before := state.PredecessorsOf(v, row.Ref)
+	before := v.PredecessorsOf(row.Ref)
 	if from := before.Regions; from != nil && len(row.Publishing.TargetRegions) == 0 {
 		out.RegionsFrom = from.Ref.Version.String()
 		var inherited gallery.ImageDefaults

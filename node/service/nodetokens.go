@@ -66,7 +66,7 @@ func tokensThatEnd(v *state.View, nodes ...*gallery.Node) []*gallery.AccessToken
 	if v.Cluster().Version < feature.NodeTokenRemoval {
 		return nil
 	}
-	return state.TokensOfNodes(v, nodes...)
+	return v.TokensOfNodes(nodes...)
 }
 
 // admitTokenRemoval reports whether the removal of nodes must end operator tokens. It fails if one of them is in use.

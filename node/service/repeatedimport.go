@@ -23,7 +23,7 @@ func inheritFromFailedImport(v *state.View, w resource.Write, row *gallery.Image
 	if stored == nil || strconv.FormatUint(stored.ETag, 10) != w.Replaces {
 		return 0, errorf(gallery.ErrPrecondition, "replacesImport %.40q is not the etag of %s; read it again", w.Replaces, row.Ref)
 	}
-	if !state.ReplaceableImport(v, stored) {
+	if !v.ReplaceableImport(stored) {
 		return 0, errorf(gallery.ErrConflict, "%s cannot be replaced: that needs a failed import without disks; "+
 			"delete it, or use another number", row.Ref)
 	}

@@ -74,7 +74,7 @@ func (s *Galleries) VersionNeeds(_ context.Context, ref gallery.ImageRef, region
 		return nil, err
 	}
 	var out []v1.VersionNeed
-	for _, n := range state.VersionNeeds(v, &image, region, time.Now()) {
+	for _, n := range v.VersionNeeds(&image, region, time.Now()) {
 		need := v1.VersionNeed{Version: n.Version.String(), Rank: n.Rank, Needed: n.Needed, Removed: n.Removed}
 		for _, from := range n.RollbackFrom {
 			need.RollbackFrom = append(need.RollbackFrom, from.String())
@@ -105,7 +105,7 @@ func (s *Galleries) decideRetention(ctx context.Context, ref gallery.ImageRef, p
 	decide := func() (all []retentionDecision) {
 		v := s.o.State.View()
 		retention := v.Retention(ref, policy, time.Now())
-		servedIn := state.ServedIn(v, downloads.unreported)
+		servedIn := v.ServedIn(downloads.unreported)
 		for _, row := range v.Versions(ref) {
 			d := retentionDecision{row, retention.Evaluate(row)}
 			if policy.KeepUsed > 0 && d.changes() {

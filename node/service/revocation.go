@@ -34,7 +34,7 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 		}
 	}
 
-	for _, r := range state.Rollouts(s.o.State.View()).OfImage(ref.ImageRef) {
+	for _, r := range s.o.State.View().RolloutsOfImage(ref.ImageRef) {
 		if r.ETag == result.Index {
 			out.AbortedRollouts = append(out.AbortedRollouts, string(r.Channel))
 		}
@@ -97,12 +97,12 @@ func (s *Galleries) Fallbacks(_ context.Context, ref gallery.VersionRef) (out []
 	}
 	for _, alias := range v.Aliases(ref.ImageRef, state.Owner)(row) {
 		for _, region := range alias.Regions {
-			fallback := state.Fallback(v, row, alias.Selector, region)
+			fallback := v.Fallback(row, alias.Selector, region)
 			if fallback == nil {
 				continue
 			}
 			next := v1.Fallback{Alias: alias.Selector.String(), Version: versionNumber(fallback)}
-			if state.Rollouts(v).Unproven(fallback.Ref) {
+			if v.VersionUnproven(fallback.Ref) {
 				next.Warning = fmt.Sprintf("%s falls back to %s, whose rollout is unfinished or has failed; "+
 					"release another version, or revoke that one too", next.Alias, next.Version)
 			}

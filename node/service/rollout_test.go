@@ -14,7 +14,6 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/controller/leader"
@@ -177,7 +176,7 @@ func TestRolloutGoesThroughItsWaves(t *testing.T) {
 		f.install(f.offered()...)
 		elapse(10 * time.Minute)
 		r, v := f.expect("completed: done 1, skipped 0, done 3, done 6", 11), f.Machine.View()
-		if move := v.Channel(f.image.Ref, "stable").History[0]; move.By != r.StartedBy || state.Rollouts(v).Members(state.Rollouts(v).All()[0]) != nil {
+		if move := v.Channel(f.image.Ref, "stable").History[0]; move.By != r.StartedBy || v.RolloutMembers(v.Rollouts()[0]) != nil {
 			t.Errorf("members are left, or the move is not by %s: %+v", r.StartedBy, move)
 		}
 		f.refused(gallery.ErrConflict, "is completed")(f.Hosts.StopRollout(f.Operator, f.stable, resource.Write{}, gallery.RolloutAborted))

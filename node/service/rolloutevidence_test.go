@@ -9,7 +9,6 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/status"
 )
@@ -57,7 +56,7 @@ func TestOnlyReportsAboutTheContentCount(t *testing.T) {
 		f.expect("running: running 2", 2)
 		f.failCheck(0, "other disks")
 		f.expect("running: running 2", 2)
-		f.failCheck(0, state.Rollouts(f.Machine.View()).Content(f.version(3)))
+		f.failCheck(0, f.Machine.View().VersionContent(f.version(3)))
 		f.expect("halted: halted 2", 2)
 		f.mentions(f.show("h1"), "Halted:true")
 	})
@@ -94,8 +93,8 @@ func TestAHaltHoldsMembersBackAndKeepsCounting(t *testing.T) {
 		poll := func(host int, target, check string) (offered, held bool) {
 			v, r := f.Machine.View(), f.holding(2)
 			r.Target, r.Check = target, check
-			followed, _ := state.HostFollows(v, f.hosts[host], r.Follow)
-			a := state.Assign(v, f.hosts[host], followed, []gallery.HostImage{r})
+			followed, _ := v.HostFollows(f.hosts[host], r.Follow)
+			a := v.Assign(f.hosts[host], followed, []gallery.HostImage{r})
 			return a.Offered(v) != nil, a.Held
 		}
 		f.mentions(fmt.Sprint(poll(1, "3.0.0", gallery.HostCheckNone)), "true true")
@@ -187,7 +186,7 @@ func TestTheOutcomeStaysWithTheVersion(t *testing.T) {
 			f.move(major)
 		}
 		f.Must(f.start("100%", v1.WaveRolloutRequest{OnFailure: "abort"}))
-		f.passCheck(0, state.Rollouts(f.Machine.View()).Content(f.version(3)))
+		f.passCheck(0, f.Machine.View().VersionContent(f.version(3)))
 		f.failCheck(1, "")
 		f.expect("aborted", 0)
 		f.commit(reportOf(f.hosts[0], "north", f.holding(2)))
@@ -209,7 +208,7 @@ func TestTheOutcomeStaysWithTheVersion(t *testing.T) {
 		v, _ := f.Galleries.Version(f.Operator, f.version(3))
 		f.mentions([]any{holders, v.FailedRollout}, "Passed:1", "g/i/3.0.0 failed its rollout on stable", "stable]")
 		f.Apply(&command.VersionDelete{Ref: f.version(3)})
-		f.mentions(state.Rollouts(f.Machine.View()).Outcome(f.version(3)), "FailedOn: Passed:0")
+		f.mentions(f.Machine.View().RolloutOutcome(f.version(3)), "FailedOn: Passed:0")
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -87,7 +86,7 @@ func TestAnOutdatedPromotionEndsNoOtherSoak(t *testing.T) {
 	withWaveFleet(t, 3, func(t *testing.T, f *waveFleet) {
 		promotion := func() *command.RolloutPromote {
 			return &command.RolloutPromote{Of: command.RolloutTarget{Image: f.image.Ref, Channel: "stable"}, Wave: 1,
-				ID: state.Rollouts(f.Machine.View()).Of(f.image.Ref, "stable").ID}
+				ID: f.Machine.View().Rollout(f.image.Ref, "stable").ID}
 		}
 		f.Must(f.start("canary=true,100%", v1.WaveRolloutRequest{Soak: "1h"}))
 		ofTheFirst := promotion()

@@ -54,7 +54,7 @@ func (s *Sharing) sharedGallery(ctx context.Context, v *state.View, ref gallery.
 	view, ok := s.consumerView(ctx, v, g, q.Subscription)
 	if caller, _ := authn.From(ctx); caller.Host != "" { // it reads its scope, and nothing else that its tenant may
 		host := v.HostByID(caller.Host)
-		ok = host != nil && state.HostReads(v, host, ref.Gallery.String(), gallery.ImageName(ref.Image))
+		ok = host != nil && v.HostReads(host, ref.Gallery.String(), gallery.ImageName(ref.Image))
 	}
 	if !ok {
 		return nil, resource.SharedGallery{}, notShared(ref)
@@ -92,7 +92,7 @@ func (s *Sharing) sharedImage(ctx context.Context, v *state.View, ref gallery.Sh
 // sharedVersion is lookUpShared for a read of the version's bytes, which the download hold refuses.
 func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.SharedRef,
 	q resource.SharedQuery) (*gallery.ImageVersion, error) {
-	if err := state.CheckDownloads(v); err != nil {
+	if err := v.CheckDownloads(); err != nil {
 		return nil, err
 	}
 	return s.lookUpShared(ctx, v, ref, q)
@@ -294,9 +294,9 @@ func publicVersion(v *state.View, row *gallery.ImageVersion, region gallery.Regi
 		Published:         row.Created,
 		EndOfLife:         row.Publishing.EndOfLife,
 		Regions:           v.OfferedRegions(row),
-		ExcludeFromLatest: state.ExcludedInEffect(v, row, region, state.Consumer),
+		ExcludeFromLatest: v.ExcludedInEffect(row, region, state.Consumer),
 		Aliases:           aliases,
-		RevocationUndone:  state.RevocationUndone(v, row.Ref),
+		RevocationUndone:  v.RevocationUndone(row.Ref),
 	}
 	for _, d := range row.Disks {
 		disk := resource.SharedDisk{LUN: d.LUN, HostCaching: d.HostCaching, Size: d.SizeBytes}

@@ -29,7 +29,7 @@ func storageRegion(v *state.View, name string) (gallery.RegionName, error) {
 		return "", err
 	case v.Region(region) == nil:
 		return "", notFound("get region", name)
-	case state.WitnessRegion(v, region):
+	case v.WitnessRegion(region):
 		return region, errorf(gallery.ErrInvalid, "region %q has only a witness, which stores no images; name another region", region)
 	}
 	return region, nil
@@ -75,7 +75,7 @@ func (s *Cluster) Spread(_ context.Context, name string) (v1.Spread, error) {
 	}
 	l := readLayout(v, region)
 	moves := l.spread()
-	out.Sharing = state.Custody(v).Names(l.separated(moves))
+	out.Sharing = v.DiskNames(l.separated(moves))
 	for _, r := range moves {
 		out.Planned = addMove(out.Planned, r.from.Name, r.at.Name, r.size)
 	}
@@ -95,9 +95,9 @@ func (s *Cluster) Spread(_ context.Context, name string) (v1.Spread, error) {
 		}
 	}
 	for _, store := range v.Stores(region) {
-		for _, t := range state.Custody(v).KeptInStore(store.ID) {
+		for _, t := range v.KeptCopiesInStore(store.ID) {
 			out.Kept++
-			if state.Custody(v).Witness(t.Disk) == nil {
+			if v.ReplicaToReadBack(t.Disk) == nil {
 				out.Blocked++
 				out.Error = "disk " + string(t.Disk) + " has no healthy replica to read back; see loggia doctor"
 			}
@@ -122,7 +122,7 @@ func addMove(list []v1.StoreMoves, from, to string, bytes int64) []v1.StoreMoves
 // moveObstacle returns why a move does not proceed, or "".
 func moveObstacle(v *state.View, move *gallery.Replica) string {
 	switch to := v.Store(move.Store); {
-	case state.PauseOf(v, move) != nil:
+	case v.PauseOf(move) != nil:
 		return "transfers are paused"
 	case move.Reason != "":
 		return string(move.Reason) + ": " + move.LastError

@@ -55,7 +55,7 @@ func (s *Identity) DeleteToken(ctx context.Context, id string) error {
 			return notFound("delete token", id)
 		}
 		if v.Cluster().Version < feature.LastOperatorToken { // from then on, apply checks this
-			if err := state.CheckOperatorRemains(v, time.Now(), t); err != nil {
+			if err := v.CheckOperatorRemains(time.Now(), t); err != nil {
 				return err
 			}
 		}
@@ -134,12 +134,12 @@ func (s *core) dependentsOf(ctx context.Context, v *state.View, id gallery.Token
 			out.DownloadURLs++
 		}
 	}
-	for _, creator := range state.JoinTokenCreators(v, time.Now()) {
+	for _, creator := range v.JoinTokenCreators(time.Now()) {
 		if creator.Token == id {
 			out.JoinTokens++
 		}
 	}
-	for _, creator := range state.SASCreators(v, time.Now()) {
+	for _, creator := range v.SASCreators(time.Now()) {
 		if creator.Token == id {
 			out.SASURLs++
 		}

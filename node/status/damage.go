@@ -40,13 +40,13 @@ func allDataFaults(v *state.View) []DataFault {
 		if !found.Unreadable && len(found.damaged) == 0 {
 			continue
 		}
-		for _, user := range state.Custody(v).Users(disk.ID) {
+		for _, user := range v.DiskUsers(disk.ID) {
 			f := byUser[user]
 			byUser[user] = DataFault{
 				DiskUser:     user,
 				Unreadable:   f.Unreadable || found.Unreadable,
 				damaged:      append(f.damaged, found.damaged...),
-				kept:         f.kept || len(state.Custody(v).KeptOfDisk(disk.ID)) > 0,
+				kept:         f.kept || len(v.KeptCopiesOfDisk(disk.ID)) > 0,
 				damagedStore: cmp.Or(f.damagedStore, found.damagedStore),
 				downStore:    cmp.Or(f.downStore, found.downStore),
 				withoutKey:   cmp.Or(f.withoutKey, found.withoutKey),

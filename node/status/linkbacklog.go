@@ -25,7 +25,7 @@ func LinkBacklogs(v *state.View) map[RegionLink]LinkBacklog {
 	for _, region := range v.Regions() {
 		counted := map[gallery.DiskID]bool{}
 		for _, r := range v.ReplicasOfRegion(region.Name) {
-			if r.Whole() || state.PauseOf(v, r) != nil || counted[r.Key.Disk] {
+			if r.Whole() || v.PauseOf(r) != nil || counted[r.Key.Disk] {
 				continue
 			}
 			counted[r.Key.Disk] = true

@@ -55,7 +55,7 @@ func (n *LinkNeeds) Needed(l links.Ends) bool {
 	if !n.scanned[from.Region] { // the receiver connects to the source
 		n.scanned[from.Region] = true
 		for _, r := range n.View.ReplicasOfRegion(from.Region) {
-			if !r.Whole() && r.Store != "" && state.PauseOf(n.View, r) == nil {
+			if !r.Whole() && r.Store != "" && n.View.PauseOf(r) == nil {
 				n.noteAwaited(r)
 			}
 		}
@@ -71,7 +71,7 @@ func (n *LinkNeeds) noteAwaited(r *gallery.Replica) {
 		case store == nil || !store.Readable():
 		case other.Whole():
 			complete = append(complete, other)
-		case other.Key != r.Key && state.PauseOf(n.View, other) == nil:
+		case other.Key != r.Key && n.View.PauseOf(other) == nil:
 			partial = append(partial, other)
 		}
 	}

@@ -71,7 +71,7 @@ func (t *Transfers) liveOf(ctx context.Context, v *state.View, row *gallery.Imag
 	}
 	waiting := map[gallery.RegionName]bool{}
 	for _, r := range replicas {
-		if !r.Whole() && r.Claim == nil && state.PauseOf(v, r) == nil {
+		if !r.Whole() && r.Claim == nil && v.PauseOf(r) == nil {
 			waiting[r.Key.Region] = true
 		}
 	}
@@ -216,7 +216,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 	}
 
 	if p.Whole() {
-		unverified := state.Custody(v).UnverifiedReplica(p.Key.Disk)
+		unverified := v.UnverifiedReplica(p.Key.Disk)
 		out.ReadingBack = unverified != nil && unverified.Key == p.Key
 		out.Left = 0
 		if out.Total == 0 {

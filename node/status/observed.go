@@ -54,7 +54,7 @@ func (o *ObservedState) correct(v *state.View) *state.View {
 		}
 		changed = append(changed, &row)
 	}
-	return state.WithStores(v, changed)
+	return v.WithStores(changed)
 }
 
 // observe returns why a store cannot be read, or "" if it can. known is false if this node cannot tell, because it

@@ -92,7 +92,7 @@ func mayFit(v *state.View, s *gallery.Store, r v1.Replica) bool {
 		return true
 	}
 	return slices.ContainsFunc(gallery.SlotNumbers(gallery.ClassOfSlot(r.Slot), len(v.Stores(s.Region))), func(slot int) bool {
-		return state.RelatedStore(v, gallery.ReplicaKey{Disk: disk.ID, Region: s.Region, Slot: slot}) == s.ID
+		return v.RelatedStore(gallery.ReplicaKey{Disk: disk.ID, Region: s.Region, Slot: slot}) == s.ID
 	})
 }
 

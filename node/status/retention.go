@@ -32,7 +32,7 @@ func newRetentionCheck(v *state.View, now time.Time, members []v1.Member) retent
 			c.offline = append(c.offline, region)
 		}
 	}
-	c.servedIn = state.ServedIn(v, c.offline)
+	c.servedIn = v.ServedIn(c.offline)
 	return c
 }
 

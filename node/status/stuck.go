@@ -6,7 +6,6 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/printable"
 	"loggia/internal/steady"
@@ -64,7 +63,7 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 	marks := map[gallery.ReplicaKey]progressMark{}
 	var stuck []gallery.ReplicaKey
 	for _, r := range v.ReplicasOfRegion(s.Region) {
-		if r.Whole() || state.PauseOf(v, r) != nil || r.Claim == nil && r.LastError == "" {
+		if r.Whole() || v.PauseOf(r) != nil || r.Claim == nil && r.LastError == "" {
 			continue
 		}
 
@@ -102,7 +101,7 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 		Subject: string(s.Region),
 		Region:  string(s.Region),
 		Detail: fmt.Sprintf("replicas that make no progress: %d, such as that of %s: %s", len(stuck),
-			printable.List(state.Custody(v).Names([]gallery.DiskID{stuck[0].Disk})), marks[stuck[0]].failure),
+			printable.List(v.DiskNames([]gallery.DiskID{stuck[0].Disk})), marks[stuck[0]].failure),
 		Advice: "Check the stores, and the network to the source. For each replica, run: loggia status --region " + string(s.Region),
 	}
 	if store := v.Store(v.Replica(stuck[0]).Store); store != nil {

@@ -69,14 +69,14 @@ type Options struct {
 	// flight. If Pool is nil, it also provides the memory, and may lower Workers. Optional.
 	Budget *budget.Budget
 	// Link carries what earlier attempts have learned about the network. It is ignored if InFlight is set. Optional.
-	Link *inflight.Link
+	Link *inflight.Path
 }
 
 // usualBatches is the initial number of batches in flight. A run sends more at once only if that raises the throughput.
 const usualBatches = 3
 
-// NewLink returns a Link for all attempts of one publish.
-func (o Options) NewLink() *inflight.Link { return o.Budget.NewLink(usualBatches) }
+// NewLink returns the value of Link for all attempts of one publish.
+func (o Options) NewLink() *inflight.Path { return o.Budget.NewPath(usualBatches) }
 
 // Progress counts the work of a publish so far. The numbers never decrease.
 type Progress struct {

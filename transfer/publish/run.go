@@ -59,7 +59,7 @@ type run struct {
 
 	allocated map[int64]int64 // bytes by span; nil if no progress is reported
 
-	link   *inflight.Link // nil if Options.InFlight is set
+	link   *inflight.Path // nil if Options.InFlight is set
 	sender *sender        // nil if nothing is sent
 
 	mu     sync.Mutex
@@ -67,7 +67,7 @@ type run struct {
 }
 
 func newRun(src Source, opts Options) (*run, error) {
-	var link *inflight.Link
+	var link *inflight.Path
 	if opts.InFlight == 0 {
 		link = cmp.Or(opts.Link, opts.NewLink())
 	}

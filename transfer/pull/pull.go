@@ -158,7 +158,7 @@ type puller struct {
 	seed *idset.Set // chunk -> unverified offset in the seed; set if Options.Known is usable or the pull clones
 
 	share   *budget.Share
-	link    *inflight.Link // nil if Options.InFlight is set
+	link    *inflight.Path // nil if Options.InFlight is set
 	window  *inflight.Window
 	placers sync.Pool    // of *placer; the garbage collector frees those that stay idle
 	placing atomic.Int64 // frames that are being placed in the background
@@ -190,7 +190,7 @@ func (p *puller) join(ctx context.Context, floor int, perRequest int64) (err err
 	}
 	if p.o.InFlight < 1 {
 		p.o.InFlight = floor
-		p.link = p.o.Budget.NewLink(floor)
+		p.link = p.o.Budget.NewPath(floor)
 	}
 	p.window = inflight.NewWindow(p.link, p.o.InFlight, p.share.Requests(perRequest))
 	return nil

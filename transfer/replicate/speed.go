@@ -36,7 +36,7 @@ func (s *Speeds) of(key string) *speed {
 		if len(s.by) >= maxSpeeds {
 			clear(s.by)
 		}
-		v = &speed{link: s.budget.NewLink(inflight.SourceFloor)}
+		v = &speed{link: s.budget.NewPath(inflight.SourceFloor)}
 		s.by[key] = v
 	}
 	return v
@@ -48,7 +48,7 @@ type speed struct {
 	rate float64   // stored bytes per second of one connection; 0: not known
 	at   time.Time // when rate was last measured
 
-	link *inflight.Link // sizes the window; its latency is the time to the first frame
+	link *inflight.Path // sizes the window; its latency is the time to the first frame
 
 	failedAt time.Time // time of the last failed request
 

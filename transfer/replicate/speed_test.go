@@ -7,7 +7,7 @@ import (
 )
 
 func withRTT(rtt time.Duration, s *speed) *speed {
-	s.link = &inflight.Link{}
+	s.link = &inflight.Path{}
 	if rtt > 0 {
 		s.link.RecordLatency(rtt)
 	}

@@ -56,7 +56,7 @@ func (w *Writer) adoptPacks(ctx context.Context, kind pack.Kind, epoch uint64, s
 	var mu sync.Mutex
 	var found Adopted
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(w.repo.ReadLink().Requests(parallelAdoptions))
+	g.SetLimit(w.repo.ReadPath().Requests(parallelAdoptions))
 
 	dir := w.repo.Keys.Packs(kind, epoch)
 	w.repo.requests.Add(1)

@@ -50,7 +50,7 @@ func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o Re
 	}
 	var plan readPlan
 	var mem *buffer.Buffer
-	if link := r.ReadLink(); link.Distant() && link.Requests(readAhead) > readAhead {
+	if link := r.ReadPath(); link.Distant() && link.Requests(readAhead) > readAhead {
 		plan = planRead(locs, maxFarRead, link.Requests(readAhead))
 		mem = r.Pool.TryExtraFor(ctx, plan.bytes()+o.Room)
 	}
@@ -99,9 +99,9 @@ func (r *Repository) useVerified(locs []index.Location, frames [][]byte, uncheck
 	return nil
 }
 
-// ReadLink returns the measurements of the store's reads, or nil if there are none.
-func (r *Repository) ReadLink() *inflight.Link {
-	reads, _ := limit.Links(r.Store)
+// ReadPath returns the measurements of the store's reads, or nil if there are none.
+func (r *Repository) ReadPath() *inflight.Path {
+	reads, _ := limit.Paths(r.Store)
 	return reads
 }
 
@@ -250,7 +250,7 @@ func samePack(a, b index.Location) bool {
 // cache. Every frame is verified. Calls of fn may overlap.
 func (r *Repository) LoadFrames(ctx context.Context, locs []index.Location, fn func(index.Location, []byte)) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(r.ReadLink().Requests(readAhead))
+	g.SetLimit(r.ReadPath().Requests(readAhead))
 	for _, neighbors := range coalesce(locs, maxReadBuffer) {
 		g.Go(func() error { return r.loadGroup(ctx, neighbors, fn) })
 	}

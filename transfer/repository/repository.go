@@ -269,12 +269,12 @@ func (r *Repository) segmentPath(id digest.Digest) string {
 	return r.local.index.Path(id)
 }
 
-// Link returns a presigned URL for exactly n bytes of a pack, starting at the frame of loc. Anyone who has the URL can
+// Presign returns a presigned URL for exactly n bytes of a pack, starting at the frame of loc. Anyone who has the URL can
 // read those bytes until life has elapsed. It returns errors.ErrUnsupported if the store cannot presign URLs.
-func (r *Repository) Link(ctx context.Context, loc index.Location, n int64, life time.Duration) (blobstore.Link, error) {
-	l, ok := blobstore.LinkerOf(r.Store)
+func (r *Repository) Presign(ctx context.Context, loc index.Location, n int64, life time.Duration) (blobstore.PresignedURL, error) {
+	l, ok := blobstore.PresignerOf(r.Store)
 	if !ok {
-		return blobstore.Link{}, fmt.Errorf("presign pack URL: %w", errors.ErrUnsupported)
+		return blobstore.PresignedURL{}, fmt.Errorf("presign pack URL: %w", errors.ErrUnsupported)
 	}
-	return l.Link(ctx, r.packKey(loc), loc.FrameOffset, n, life)
+	return l.Presign(ctx, r.packKey(loc), loc.FrameOffset, n, life)
 }

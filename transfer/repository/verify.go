@@ -217,7 +217,7 @@ func (v *View) Confirm(ctx context.Context, t Tidy, root, table chunk.ID) (lost 
 	var mu sync.Mutex
 	var absent error
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(v.ReadLink().Allowed(parallelStats))
+	g.SetLimit(v.ReadPath().Allowed(parallelStats))
 	stat := func(key string, size int64, blame ...index.Pack) {
 		g.Go(func() error {
 			v.requests.Add(1)

@@ -82,7 +82,7 @@ type Writer struct {
 	ctx     context.Context // for uploads; canceled by the first error or Close
 	cancel  context.CancelCauseFunc
 	slots   chan struct{}  // semaphore that limits the open packs, except extra ones
-	link    *inflight.Link // measurements of the store's uploads; may be nil
+	link    *inflight.Path // measurements of the store's uploads; may be nil
 	dropped chan struct{}  // signals that an open pack is gone
 	opening chan struct{}  // held while a pack is opened
 	work    sync.WaitGroup
@@ -126,10 +126,10 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 		return nil, errors.New("repository writer needs a pool")
 	}
 
-	var link *inflight.Link
+	var link *inflight.Path
 	if o.InFlight <= 0 {
 		o.InFlight = defaultInFlight
-		_, link = limit.Links(r.Store)
+		_, link = limit.Paths(r.Store)
 	}
 
 	w := &Writer{

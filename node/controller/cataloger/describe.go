@@ -137,7 +137,7 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 	for _, t := range row.Publishing.TargetRegions {
 		out.Regions = append(out.Regions, catalog.Region{Name: t.Region, ExcludeFromLatest: t.ExcludeFromLatest})
 	}
-	if state.SkippedByLatest(v, row.Ref) {
+	if v.SkippedByLatest(row.Ref) {
 		describeSkip(v, row, out)
 	}
 	if set := v.EncryptionSetOfDomain(domainOf(disks)); set != nil {
@@ -161,7 +161,7 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 	if r := v.Revocation(row.Ref); r != nil {
 		out.Revocation = &catalog.Revocation{Reason: r.Reason, Time: r.Time}
 	}
-	out.RevocationUndone = state.RevocationUndone(v, row.Ref)
+	out.RevocationUndone = v.RevocationUndone(row.Ref)
 	if deleted := v.DeletedVersion(row.Ref); deleted != nil && deleted.Version.Created.Equal(row.Created) {
 		out.Deleted = deleted.Deleted
 	}
@@ -174,7 +174,7 @@ func describeSkip(v *state.View, row *gallery.ImageVersion, out *catalog.Version
 	out.ExcludeFromLatest = true
 	for i, r := range out.Regions {
 		out.Regions[i].ExcludeFromLatest = nil
-		if !state.ExcludedInEffect(v, row, r.Name, state.Owner) {
+		if !v.ExcludedInEffect(row, r.Name, state.Owner) {
 			out.Regions[i].ExcludeFromLatest = new(false)
 		}
 	}
@@ -211,7 +211,7 @@ func holders(v *state.View, disk gallery.DiskID) (stores []gallery.StoreID) {
 			stores = append(stores, r.Store)
 		}
 	}
-	for _, kept := range state.Custody(v).KeptOfDisk(disk) {
+	for _, kept := range v.KeptCopiesOfDisk(disk) {
 		if !kept.Root.IsZero() {
 			stores = append(stores, kept.Repository.Store)
 		}

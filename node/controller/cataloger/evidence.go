@@ -183,7 +183,7 @@ func (e *evidence) summarize(r reading) *catalog.Recovery {
 		}
 		if since, held := heldAtRecovery(r.view, w.version, r.storeID); held && !sinceFork(&out, writer, since) {
 			dropped = append(dropped, subject.ID)
-			out.Incomplete = out.Incomplete || !complete || !out.Witnessed(writer, since)
+			out.Incomplete = out.Incomplete || !complete || !out.KnownTo(writer, since)
 		}
 	}
 	out.Dropped = dropped[:min(len(dropped), catalog.MaxDropped)]

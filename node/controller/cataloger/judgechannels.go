@@ -25,7 +25,7 @@ func (j *judge) judgeChannels(rec record) {
 
 	for _, own := range j.view.Channels(image) {
 		listed := slices.ContainsFunc(entry.Channels, func(c catalog.Channel) bool { return c.Name == string(own.Name) })
-		if listed || afterRecovery(j.view, lastMove(own)) || !j.recovery.Witnessed(rec.writer, lastMove(own)) {
+		if listed || afterRecovery(j.view, lastMove(own)) || !j.recovery.KnownTo(rec.writer, lastMove(own)) {
 			continue
 		}
 		f := finding(v1.LaterChannel, entry.Subscription, entry.Name+"/"+string(own.Name), "it was deleted")
@@ -74,7 +74,7 @@ func (j *judge) judgeChannel(rec record, image gallery.ImageRef, later catalog.C
 		if len(plan.details) > 0 {
 			change.Moves = plan.moves
 			change.Stacks = plan.stacks
-			if !j.recovery.Witnessed(rec.writer, known) {
+			if !j.recovery.KnownTo(rec.writer, known) {
 				plan.conflict = "it was moved in a cluster from an older backup; move it with loggia channel set, or dismiss the change"
 			}
 		}

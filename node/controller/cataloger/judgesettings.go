@@ -8,7 +8,6 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/catalog"
 )
@@ -95,7 +94,7 @@ func (j *judge) compare(rec record) (c comparison, exists bool) {
 		c.own = source{version: c.version}.entry(j.view)
 		c.etag = c.version.ETag
 		c.later.Version = j.alignRegions(*rec.version, c.own.Version)
-		if state.SkippedByLatest(j.view, c.version.Ref) { // the entries then show an effect, which no patch changes
+		if j.view.SkippedByLatest(c.version.Ref) { // the entries then show an effect, which no patch changes
 			c.own.Version = withoutExclusions(*c.own.Version)
 			c.later.Version = withoutExclusions(*c.later.Version)
 		}
@@ -152,7 +151,7 @@ func (j *judge) isLater(c comparison, s v1.LaterSetting) bool {
 		if i < 0 {
 			return len(c.later.Version.Signatures) <= len(own) // otherwise judgeKnownVersion reports it
 		}
-		return s.Value == nil && !afterRecovery(j.view, own[i].Created) && j.recovery.Witnessed(writer, own[i].Created)
+		return s.Value == nil && !afterRecovery(j.view, own[i].Created) && j.recovery.KnownTo(writer, own[i].Created)
 	case s.Name == "revocationUndone":
 		own := c.own.Version
 		return !imported && own.Revocation == nil && own.RevocationUndone < c.later.Version.RevocationUndone
@@ -208,7 +207,7 @@ func (j *judge) doubt(c comparison, s v1.LaterSetting) string {
 		return "that weakens a protection, and a store is not trusted"
 	case afterRecovery(j.view, c.own.Changed):
 		return "it was also changed since the recovery"
-	case !j.recovery.Witnessed(writer, c.own.Changed):
+	case !j.recovery.KnownTo(writer, c.own.Changed):
 		return diverged
 	}
 	return ""

@@ -41,7 +41,7 @@ func hasContentOf(disks []catalog.Disk, entry *catalog.Version) bool {
 // revokedAndDeleted reports whether the cluster has deleted a revoked version with an entry's name and content, after
 // that entry was written. That happens while a store is offline, when another store has supplied the version.
 func (j *judge) revokedAndDeleted(ref gallery.VersionRef, rec record) bool {
-	return slices.ContainsFunc(state.RevokedContents(j.view, ref.Subscription), func(r *gallery.RevokedContent) bool {
+	return slices.ContainsFunc(j.view.RevokedContents(ref.Subscription), func(r *gallery.RevokedContent) bool {
 		return r.Index > rec.key.Index && r.Root == rec.version.Disks[0].Root && nameKey(r.Version) == nameKey(ref)
 	})
 }
@@ -117,7 +117,7 @@ func (j *judge) judgeKnownVersion(rec record, row *gallery.ImageVersion, deleted
 	j.confirmed[nameKey(row.Ref)] = j.confirmed[nameKey(row.Ref)] || !row.Created.Equal(entry.Created)
 	j.judgeRevocation(rec, row, deleted)
 	if deleted != nil {
-		if entry.Deleted.IsZero() && !afterRecovery(j.view, deleted.Deleted) && j.recovery.Witnessed(rec.writer, deleted.Deleted) {
+		if entry.Deleted.IsZero() && !afterRecovery(j.view, deleted.Deleted) && j.recovery.KnownTo(rec.writer, deleted.Deleted) {
 			f := versionFinding(entry, "it was restored or published again, but is soft-deleted in the cluster")
 			f.Conflict = "run loggia version restore, or dismiss it"
 			j.report(rec, f)
@@ -164,7 +164,7 @@ func (j *judge) judgeKnownVersion(rec record, row *gallery.ImageVersion, deleted
 func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *gallery.DeletedVersion) {
 	entry := rec.version
 	own := j.view.Revocation(row.Ref)
-	undoneAt := state.RevocationUndone(j.view, row.Ref)
+	undoneAt := j.view.RevocationUndone(row.Ref)
 	if entry.Revocation == nil && entry.RevocationUndone != 0 {
 		j.undone[rec.key.Subject] = rec
 	}
@@ -188,7 +188,7 @@ func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *
 			f.Reason = later.Reason
 			j.report(rec, f)
 		}
-	case !afterRecovery(j.view, own.Time) && j.recovery.Witnessed(rec.writer, own.Time):
+	case !afterRecovery(j.view, own.Time) && j.recovery.KnownTo(rec.writer, own.Time):
 		j.reportUndo(rec)
 	}
 }
@@ -201,7 +201,7 @@ func (j *judge) repeatsUndone(rec record, own *gallery.Revocation) bool {
 	if !found || lost == nil || lost.Reason != own.Reason || !afterRecovery(j.view, own.Time) {
 		return false
 	}
-	return !lost.Time.After(rec.writer.Recovered) && j.recovery.Witnessed(undo.writer, lost.Time)
+	return !lost.Time.After(rec.writer.Recovered) && j.recovery.KnownTo(undo.writer, lost.Time)
 }
 
 func (j *judge) reportUndo(rec record) {
@@ -217,7 +217,7 @@ func (j *judge) needsWithdrawal(row *gallery.ImageVersion, lost *catalog.Revocat
 	own := j.view.Revocation(row.Ref)
 	revoked := own != nil && afterRecovery(j.view, own.Time)
 	repeated := revoked && lost != nil && lost.Reason == own.Reason
-	kept := max(row.Restored, state.RevocationUndone(j.view, row.Ref)) >= j.cluster.Generation
+	kept := max(row.Restored, j.view.RevocationUndone(row.Ref)) >= j.cluster.Generation
 	return j.view.Version(row.Ref) != nil && !kept && revoked == repeated
 }
 

@@ -53,8 +53,8 @@ func (r *storeReport) mayOmit(c v1.LaterChange) bool {
 	return unread || r.unreadable || beyond
 }
 
-// witness is a finding together with the store that reported it.
-type witness struct {
+// storeFinding is a finding together with the store that reported it.
+type storeFinding struct {
 	resource.Finding
 	store *gallery.Store
 }
@@ -78,17 +78,17 @@ func compareChanges(a, b v1.LaterChange) int {
 // merge combines the reports of all stores into a list that has each change once. Stores can disagree, because some may
 // have been offline before the cluster was lost.
 func merge(reports []storeReport) (changes []v1.LaterChange) {
-	var all []witness
+	var all []storeFinding
 	for i, r := range reports {
 		if r.err != nil {
 			continue
 		}
 		reports[i].summarize()
 		for _, f := range r.Findings {
-			all = append(all, witness{f, r.store})
+			all = append(all, storeFinding{f, r.store})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b witness) int {
+	slices.SortStableFunc(all, func(a, b storeFinding) int {
 		return cmp.Or(compareChanges(a.LaterChange, b.LaterChange), cmp.Compare(b.Index, a.Index))
 	})
 
@@ -107,8 +107,8 @@ func merge(reports []storeReport) (changes []v1.LaterChange) {
 
 // mergeOne combines the findings about one change, which are ordered from newest to oldest. It returns false if all of
 // them agree with the cluster.
-func mergeOne(same []witness, reports []storeReport) (v1.LaterChange, bool) {
-	differing := slices.DeleteFunc(slices.Clone(same), func(w witness) bool { return w.Agrees })
+func mergeOne(same []storeFinding, reports []storeReport) (v1.LaterChange, bool) {
+	differing := slices.DeleteFunc(slices.Clone(same), func(w storeFinding) bool { return w.Agrees })
 	if len(differing) == 0 {
 		return v1.LaterChange{}, false
 	}
@@ -122,7 +122,7 @@ func mergeOne(same []witness, reports []storeReport) (v1.LaterChange, bool) {
 
 	switch change.Kind {
 	case v1.LaterChannel:
-		i := slices.IndexFunc(same, func(w witness) bool { return w.Generation == newest.Generation })
+		i := slices.IndexFunc(same, func(w storeFinding) bool { return w.Generation == newest.Generation })
 		if same[i].Agrees {
 			markObsolete(&change, "store "+same[i].store.Path()+" knows that it was moved back")
 		}
@@ -135,7 +135,7 @@ func mergeOne(same []witness, reports []storeReport) (v1.LaterChange, bool) {
 		mergeDeletion(&change, same, differing, reports)
 	case v1.LaterRevocation, v1.LaterVersion:
 		// Only a later entry of the same generation can have undone a revocation.
-		i := slices.IndexFunc(differing, func(w witness) bool { return w.Reason != "" && w.Generation != newest.Generation })
+		i := slices.IndexFunc(differing, func(w storeFinding) bool { return w.Reason != "" && w.Generation != newest.Generation })
 		if change.Reason == "" && i >= 0 {
 			stores := change.Stores
 			change = differing[i].LaterChange
@@ -163,9 +163,9 @@ func markObsolete(change *v1.LaterChange, why string) {
 
 // agreesLater returns a store that has described the same resource, and reports no difference although its catalog is newer
 // than all those that do. It returns nil if there is none.
-func agreesLater(differing []witness, reports []storeReport) *gallery.Store {
+func agreesLater(differing []storeFinding, reports []storeReport) *gallery.Store {
 	newest := differing[0]
-	if slices.ContainsFunc(differing, func(w witness) bool { return w.Generation != newest.Generation }) {
+	if slices.ContainsFunc(differing, func(w storeFinding) bool { return w.Generation != newest.Generation }) {
 		return nil
 	}
 	for _, r := range silentAndNewer(differing, reports) {
@@ -179,9 +179,9 @@ func agreesLater(differing []witness, reports []storeReport) *gallery.Store {
 // mergeDeletion decides whether a version that is missing from some catalogs was really deleted. It marks the deletion
 // as obsolete if each of those stores is known to have only lost its replica. That is known when another store's entry
 // still has the version, and does not list the store among its holders.
-func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []storeReport) {
-	explained := func(w witness) bool {
-		return len(w.Holders) > 0 && slices.ContainsFunc(same, func(other witness) bool {
+func mergeDeletion(change *v1.LaterChange, same, differing []storeFinding, reports []storeReport) {
+	explained := func(w storeFinding) bool {
+		return len(w.Holders) > 0 && slices.ContainsFunc(same, func(other storeFinding) bool {
 			return other.Agrees && !slices.Contains(other.Holders, w.store.ID)
 		})
 	}
@@ -190,13 +190,13 @@ func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []
 		markObsolete(change, "it was only removed from "+strings.Join(change.Stores, ", "))
 		return
 	}
-	certain := slices.IndexFunc(unexplained, func(w witness) bool { return w.Conflict == "" })
+	certain := slices.IndexFunc(unexplained, func(w storeFinding) bool { return w.Conflict == "" })
 	change.Detail = unexplained[max(certain, 0)].Detail
 	change.Conflict = unexplained[max(certain, 0)].Conflict
 
 	// Only a soft deletion is recorded in an entry. Any other is inferred from a missing entry, and the version may instead
 	// have moved to any store, even to one that did not hold it in the recovered state.
-	if change.Conflict != "" || slices.ContainsFunc(unexplained, func(w witness) bool { return len(w.Holders) == 0 }) {
+	if change.Conflict != "" || slices.ContainsFunc(unexplained, func(w storeFinding) bool { return len(w.Holders) == 0 }) {
 		return
 	}
 	if i := slices.IndexFunc(reports, func(r storeReport) bool { return r.mayOmit(*change) }); i >= 0 {
@@ -211,9 +211,9 @@ func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []
 
 // droppedBeforeRestore returns a store that has the entry of a deleted version only from an abandoned restore, or nil. It
 // ignores a store that had only lost its replica, or that got the same content again.
-func droppedBeforeRestore(differing []witness) *gallery.Store {
+func droppedBeforeRestore(differing []storeFinding) *gallery.Store {
 	for _, w := range differing {
-		explains := func(other witness) bool {
+		explains := func(other storeFinding) bool {
 			return !other.Dropped && (other.store.ID == w.store.ID || !slices.Contains(other.Holders, w.store.ID))
 		}
 		if w.Dropped && !slices.ContainsFunc(differing, explains) {
@@ -226,7 +226,7 @@ func droppedBeforeRestore(differing []witness) *gallery.Store {
 // droppedBy looks for a sign that a version which the cluster lacks was deleted again. It returns a store that once
 // held the version, and whose catalog lacks it although that catalog is newer than all those that have it. It returns
 // nil if there is no such store.
-func droppedBy(differing []witness, reports []storeReport) *gallery.Store {
+func droppedBy(differing []storeFinding, reports []storeReport) *gallery.Store {
 	if newer := silentAndNewer(differing, reports); differing[0].Missing && len(newer) > 0 {
 		return newer[0].store
 	}
@@ -234,10 +234,10 @@ func droppedBy(differing []witness, reports []storeReport) *gallery.Store {
 }
 
 // silentAndNewer returns the holders that do not report a change, and whose catalogs are newer than all those that do.
-func silentAndNewer(differing []witness, reports []storeReport) (silent []storeReport) {
+func silentAndNewer(differing []storeFinding, reports []storeReport) (silent []storeReport) {
 	newest := differing[0]
 	reportsIt := func(r storeReport) bool {
-		return slices.ContainsFunc(differing, func(w witness) bool { return w.store.ID == r.store.ID })
+		return slices.ContainsFunc(differing, func(w storeFinding) bool { return w.store.ID == r.store.ID })
 	}
 	lastSeen := newest.Index
 	for _, r := range reports {

@@ -30,10 +30,10 @@ func foreignDisks(v *state.View, k gallery.RepositoryKey) (sought, doubtful []co
 		}
 		replicas := v.ReplicasOfDisk(d.ID)
 		damaged := slices.ContainsFunc(replicas, (*gallery.Replica).Damaged)
-		if !damaged && slices.ContainsFunc(replicas, confirmed) || state.Custody(v).Holds(k, d.ID) {
+		if !damaged && slices.ContainsFunc(replicas, confirmed) || v.RepositoryHolds(k, d.ID) {
 			continue
 		}
-		names := state.Custody(v).Names([]gallery.DiskID{d.ID})
+		names := v.DiskNames([]gallery.DiskID{d.ID})
 		if len(names) == 0 {
 			continue
 		}
@@ -50,7 +50,7 @@ func foreignDisks(v *state.View, k gallery.RepositoryKey) (sought, doubtful []co
 // Node implements collect.NodeSource.
 func (j *job) Node(ctx context.Context, d collect.Disk, id chunk.ID) ([]byte, error) {
 	v := j.o.State.View()
-	for disk := range state.Custody(v).WithContent(j.key.Domain, d.Root) {
+	for disk := range v.DisksWithContent(j.key.Domain, d.Root) {
 		node, err := j.o.Trees.FindNode(ctx, disk, id)
 		if err == nil {
 			return node, nil
@@ -67,13 +67,13 @@ func (j *job) Node(ctx context.Context, d collect.Disk, id chunk.ID) ([]byte, er
 // serve such a store report its data as missing, so their responses do not prove that the data is lost.
 func unreadableHolder(v *state.View, domain gallery.Domain, root digest.Digest) *gallery.Store {
 	var holders []gallery.StoreID
-	for disk := range state.Custody(v).WithContent(domain, root) {
+	for disk := range v.DisksWithContent(domain, root) {
 		for _, r := range v.ReplicasOfDisk(disk.ID) {
 			if r.Whole() || r.Remains() {
 				holders = append(holders, r.Store)
 			}
 		}
-		for _, t := range state.Custody(v).KeptOfDisk(disk.ID) {
+		for _, t := range v.KeptCopiesOfDisk(disk.ID) {
 			holders = append(holders, t.Repository.Store)
 		}
 	}

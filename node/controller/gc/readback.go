@@ -30,7 +30,7 @@ func (a sweepAttempt) continues(previous sweepAttempt) bool {
 // that released that data is at least a grace period old (D13).
 func (j *job) requestSweep(ctx context.Context, c *gallery.Condemnation) error {
 	request := command.RepositorySweep{Repository: j.key, Claim: j.epoch, Epoch: c.Epoch, Grace: j.o.Grace}
-	released := state.Custody(j.o.State.View()).Released(j.key)
+	released := j.o.State.View().ReleasedCopies(j.key)
 	last := j.sweeps[j.key]
 	delete(j.sweeps, j.key)
 

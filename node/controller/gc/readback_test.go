@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
 	"loggia/node/controller/schedule"
@@ -86,7 +85,7 @@ func TestUnverifiableCopyHoldsUpNoOtherGarbage(t *testing.T) {
 	r.setOtherStore(gallery.StoreUnavailable)
 	r.collectAll()
 	left, _ := r.Objects("p/")
-	if len(left) != len(r.packs) || r.remaining(r.packs) != len(r.packs) || len(state.Custody(r.Machine.View()).Kept()) != 1 {
+	if len(left) != len(r.packs) || r.remaining(r.packs) != len(r.packs) || len(r.Machine.View().KeptCopies()) != 1 {
 		t.Errorf("%q are left, want the kept copy %q: %+v", left, r.packs, r.Row().Last)
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"loggia/blobstore"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/controllertest"
@@ -65,7 +64,7 @@ func TestEmptyRepositoryOfADeletedSetIsRemoved(t *testing.T) {
 		t.Fatal("removed without a listing")
 	}
 	r.Faults.Heal()
-	if r.survives(0) || len(state.Custody(r.Machine.View()).Leases(r.key).Leases) > 0 {
+	if r.survives(0) || len(r.Machine.View().LeaseHistory(r.key).Leases) > 0 {
 		t.Fatal("the empty repository or its lease history is left")
 	}
 	if r.survives(0) { // as on a node that had not learned of the removal

@@ -115,7 +115,7 @@ func (b *backlog) load(disk gallery.DiskID) {
 			continue
 		}
 		b.seen[image] = true
-		candidates := state.LatestCandidates(b.view, image, b.region)
+		candidates := b.view.LatestCandidates(image, b.region)
 		b.addAlias(candidates, b.view.Latest(b.region, image))
 		for _, c := range b.view.Channels(image) {
 			candidates = nil

@@ -78,7 +78,7 @@ func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
 		if row.Whole() {
 			continue
 		}
-		if state.PauseOf(v, row) != nil {
+		if v.PauseOf(row) != nil {
 			if old := l.histories[row.Key]; old != nil {
 				histories[row.Key] = &history{receipts: old.receipts} // its packs outlast the pause
 			}

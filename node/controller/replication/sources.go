@@ -137,7 +137,7 @@ func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaK
 	rows := slices.DeleteFunc(v.ReplicasOfDisk(disk.ID), func(r *gallery.Replica) bool {
 		return !r.Whole() && !r.Remains() || r.Key == but
 	})
-	for _, t := range state.Custody(v).KeptOfDisk(disk.ID) {
+	for _, t := range v.KeptCopiesOfDisk(disk.ID) {
 		if k := t.Repository; !t.Root.IsZero() {
 			rows = append(rows, &gallery.Replica{
 				Key:    gallery.ReplicaKey{Disk: disk.ID, Region: v.Store(k.Store).Region, Slot: k.Slot},
@@ -166,7 +166,7 @@ func (f *Finder) Repairers(v *state.View, disk *gallery.Disk) []replicate.Source
 	for _, r := range v.ReplicasOfDisk(disk.ID) {
 		regions = append(regions, r.Key.Region)
 	}
-	for _, t := range state.Custody(v).KeptOfDisk(disk.ID) {
+	for _, t := range v.KeptCopiesOfDisk(disk.ID) {
 		regions = append(regions, v.Store(t.Repository.Store).Region)
 	}
 	for _, s := range v.Stores("") {

@@ -118,7 +118,7 @@ func (l *Loop) stopIfOutdated(v *state.View, j *job) {
 		j.stop(errSuperseded)
 	case row.Store != j.row.Store:
 		j.stop(errRelocated)
-	case state.PauseOf(v, row) != nil:
+	case v.PauseOf(row) != nil:
 		j.stop(errPaused)
 	case row.Claim != nil && j.moved(row.Claim.Epoch, v.Repository(row.Repository()).Epoch):
 		j.stop(errMoved)

@@ -110,7 +110,7 @@ func (r *diskReader) flush(ctx context.Context) error {
 	}
 	clear(r.unread)
 
-	window := inflight.NewWindow(r.repo.ReadLink(), 1, nil)
+	window := inflight.NewWindow(r.repo.ReadPath(), 1, nil)
 	reading, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var mu sync.Mutex // guards the findings

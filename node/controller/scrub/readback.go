@@ -44,10 +44,10 @@ func (c *Checker) RunReadBacks(ctx context.Context) error {
 }
 
 func (b *readBacks) step(ctx context.Context, v *state.View) time.Duration {
-	requested := state.Custody(v).ReadBacks()
+	requested := v.ReadBacks()
 	wait := time.Hour
 	for disk, since := range requested {
-		r := state.Custody(v).Witness(disk)
+		r := v.ReplicaToReadBack(disk)
 		if r == nil || r.Key.Region != b.o.Region {
 			continue
 		}

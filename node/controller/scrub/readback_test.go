@@ -9,7 +9,6 @@ import (
 	"loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/internal/uncached"
 	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/faults"
@@ -27,7 +26,7 @@ func (r *harness) readBack() int {
 	b := &readBacks{Checker: r.checker(1)}
 	defer b.forget()
 	b.step(r.T.Context(), r.Machine.View())
-	return len(state.Custody(r.Machine.View()).Kept())
+	return len(r.Machine.View().KeptCopies())
 }
 
 func TestReadBackFindsDamage(t *testing.T) {

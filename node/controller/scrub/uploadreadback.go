@@ -17,7 +17,7 @@ func (c *Checker) RunUploadReadBacks(ctx context.Context) error {
 		State: c.o.State,
 		List: func(v *state.View) []*gallery.Replica {
 			foreign := func(r *gallery.Replica) bool { return r.Key.Region != c.o.Region }
-			return slices.DeleteFunc(state.Custody(v).UnverifiedReplicas(), foreign)
+			return slices.DeleteFunc(v.UnverifiedReplicas(), foreign)
 		},
 		Key:  func(r *gallery.Replica) placedReplica { return placedReplica{r.Key, r.Store} },
 		Work: c.readBackUpload,

@@ -92,7 +92,7 @@ func (c Choice) others() []Base {
 
 // downFrom returns the first n usable versions among some rows.
 func (c Choice) downFrom(from gallery.VersionRef, rows, n int) (found []Base) {
-	for row := range state.VersionsDownFrom(c.State, from) {
+	for row := range c.State.VersionsDownFrom(from) {
 		if rows == 0 || len(found) == n {
 			break
 		}

@@ -73,9 +73,9 @@ func (r *Recovery) descendsFrom(w Writer) bool {
 	return w.Recovered.IsZero() || slices.Contains(r.Ancestors, w.Generation)
 }
 
-// Witnessed reports whether w, the writer of an earlier generation's entry, knew of a change that the recovered state
+// KnownTo reports whether w, the writer of an earlier generation's entry, knew of a change that the recovered state
 // has and that was made at the given time. Only then is it significant that the entry lacks the change.
-func (r *Recovery) Witnessed(w Writer, at time.Time) bool {
+func (r *Recovery) KnownTo(w Writer, at time.Time) bool {
 	return !at.After(w.Time) && (r.descendsFrom(w) || !at.After(w.Recovered))
 }
 

@@ -178,7 +178,7 @@ func (s *sending) step(ctx context.Context, h *heldIndex, window delta.Window) (
 	if h.index != nil {
 		err = h.clock.step(ctx, h.index, chunkReader{s.engine, s.BaseView}, s.engine.o.Mode)
 	} else {
-		h.index, err = s.newIndex(ctx, window, s.BaseView.ReadLink().Latency())
+		h.index, err = s.newIndex(ctx, window, s.BaseView.ReadPath().Latency())
 	}
 	if err != nil || !h.index.Complete() {
 		return err

@@ -53,12 +53,12 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 	defer r.diskRequests.Add(string(s.disk.ID), -1)
 
 	var batches [][]chunk.ID
-	var store *inflight.Link
+	var store *inflight.Path
 	var remote bool
 	err := s.withReplica(ctx, demand{}, func(_ context.Context, local *replica) (err error) {
 		remote = local.view == nil
 		if !remote {
-			store = local.view.ReadLink()
+			store = local.view.ReadPath()
 		}
 		batches, err = local.split(want)
 		return err
@@ -97,7 +97,7 @@ const allBatches = math.MaxInt
 //
 // wide is set if that one client can account for all the requests that the node is serving, and spare memory is free. A
 // wide request uses that memory, so that it delays no block read.
-func (r *Reader) share(own, window int, store *inflight.Link) (batches int, wide bool) {
+func (r *Reader) share(own, window int, store *inflight.Path) (batches int, wide bool) {
 	requests := int(r.requests.Load())
 	pool := r.o.Serve.Pool
 	switch {

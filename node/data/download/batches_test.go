@@ -11,13 +11,13 @@ import (
 )
 
 func TestWideWindowYieldsToOtherClients(t *testing.T) {
-	far := &inflight.Link{}
+	far := &inflight.Path{}
 	far.RecordLatency(200 * time.Millisecond)
 	const all, plenty = math.MaxInt, 256 << 20
 	for name, c := range map[string]struct {
 		requests, window int
 		spare            int64
-		store            *inflight.Link
+		store            *inflight.Path
 		batches          int
 		wide             bool
 	}{

@@ -63,14 +63,14 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 }
 
 // presignRanges presigns the ranges that can be read directly. If the store cannot presign, the result is empty.
-func presignRanges(ctx context.Context, view *stores.Lease, ids []chunk.ID, may func(chunk.ID) bool) (v1.Links, error) {
+func presignRanges(ctx context.Context, view *stores.OpenView, ids []chunk.ID, may func(chunk.ID) bool) (v1.Links, error) {
 	ranges, err := serve.Ranges(view.View, ids, may)
 	if err != nil {
 		return v1.Links{}, damaged(err)
 	}
 	out := v1.Links{Seconds: int(presignedURLLifetime / time.Second)}
 	for _, x := range ranges {
-		l, err := view.Link(ctx, x.First, x.Length, presignedURLLifetime)
+		l, err := view.Presign(ctx, x.First, x.Length, presignedURLLifetime)
 		if errors.Is(err, errors.ErrUnsupported) {
 			return v1.Links{}, nil
 		}
@@ -87,13 +87,13 @@ func presignRanges(ctx context.Context, view *stores.Lease, ids []chunk.ID, may 
 
 // sendPresigned writes presigned URLs for the chunks that a node of another region can read directly, and returns the
 // other chunks. A node may read the whole domain.
-func sendPresigned(ctx context.Context, view *stores.Lease, want []chunk.ID, w *wire.Writer) ([]chunk.ID, error) {
+func sendPresigned(ctx context.Context, view *stores.OpenView, want []chunk.ID, w *wire.Writer) ([]chunk.ID, error) {
 	ranges, err := serve.Ranges(view.View, want, func(chunk.ID) bool { return true })
 	if err != nil {
 		return nil, damaged(err)
 	}
 	for i, x := range ranges {
-		l, err := view.Link(ctx, x.First, x.Length, presignedURLLifetime)
+		l, err := view.Presign(ctx, x.First, x.Length, presignedURLLifetime)
 		if err != nil || !strings.HasPrefix(l.Origin, "https://") { // traffic between regions must be encrypted
 			ranges = ranges[:i] // this node sends the remaining chunks itself
 			break

@@ -146,7 +146,7 @@ func unindexedEpochs(v *state.View, disk gallery.DiskID, k gallery.RepositoryKey
 			epochs = append(epochs, row.Epochs()...)
 		}
 	}
-	for _, t := range state.Custody(v).KeptOfDisk(disk) {
+	for _, t := range v.KeptCopiesOfDisk(disk) {
 		if t.Repository == k {
 			epochs = append(epochs, t.Epochs()...)
 		}
@@ -174,7 +174,7 @@ func (r *Reader) withUnindexed(ctx context.Context, k gallery.RepositoryKey, epo
 // hasRemains reports whether a region has a disk's data other than in a healthy replica.
 func hasRemains(v *state.View, disk gallery.DiskID, region gallery.RegionName) bool {
 	return slices.ContainsFunc(v.ReplicasOfDisk(disk), func(r *gallery.Replica) bool { return r.Key.Region == region && r.Remains() }) ||
-		slices.ContainsFunc(state.Custody(v).KeptOfDisk(disk), func(t *gallery.Tombstone) bool {
+		slices.ContainsFunc(v.KeptCopiesOfDisk(disk), func(t *gallery.Tombstone) bool {
 			return v.Store(t.Repository.Store).Region == region
 		})
 }

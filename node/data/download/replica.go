@@ -23,7 +23,7 @@ type replica struct {
 	reader *Reader
 	disk   *gallery.Disk
 	row    *gallery.Replica
-	view   *stores.Lease // nil if the index is unreadable
+	view   *stores.OpenView // nil if the index is unreadable
 	// segments are those of the view. A repair changes them.
 	segments []gallery.Segment
 

@@ -8,7 +8,6 @@ import (
 	"loggia/api/fileserver"
 	"loggia/api/sas"
 	"loggia/diskformat"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/raftclient"
@@ -40,7 +39,7 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 	if err := r.AuthorizeSAS(ctx, s); err != nil {
 		return fileserver.Source{}, err
 	}
-	if err := state.CheckDownloads(v); err != nil {
+	if err := v.CheckDownloads(); err != nil {
 		return fileserver.Source{}, err
 	}
 	if err := v.ExportWithheld(s); err != nil {

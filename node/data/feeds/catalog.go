@@ -124,7 +124,7 @@ func (c *Catalog) open(ctx context.Context, address string, verify func(*state.V
 	if err != nil {
 		return nil, err
 	}
-	if err := state.CheckDownloads(v); err != nil {
+	if err := v.CheckDownloads(); err != nil {
 		return nil, err
 	}
 	f := &view{catalog: c, ctx: ctx, state: v, row: v.Feed(address)}

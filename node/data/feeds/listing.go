@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"loggia/api/feed"
-	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -101,7 +100,7 @@ func (f *view) Resolve(image feed.Image, text string) (feed.Version, error) {
 }
 
 func (f *view) resolve(image gallery.ImageRef, selector gallery.Selector) (feed.Version, error) {
-	row, err := state.ResolveInFeed(f.state, f.selection(f.row), image, selector, f.catalog.o.Region)
+	row, err := f.state.ResolveInFeed(f.selection(f.row), image, selector, f.catalog.o.Region)
 	if err != nil {
 		return feed.Version{}, err
 	}

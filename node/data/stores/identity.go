@@ -62,7 +62,7 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		// The cluster was recovered after the identity was written. Writing the new generation locks out nodes whose
 		// state is from before the recovery (C8).
 		have.Generation = cluster.Generation
-		if err := m.takeOver(ctx, c.Name, s, have); err != nil {
+		if err := m.raiseGeneration(ctx, c.Name, s, have); err != nil {
 			return "", err
 		}
 	}

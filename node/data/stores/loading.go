@@ -91,7 +91,7 @@ func (c *RepositoryCache) progress(r *repo) (p loadProgress, loading bool) {
 
 // OpenForReading is like Open for a caller that may get its data elsewhere. While much of the index is left to load, it
 // fails with ErrIndexLoading, and the load continues in the background.
-func (c *RepositoryCache) OpenForReading(ctx context.Context, row *gallery.Repository) (*Lease, error) {
+func (c *RepositoryCache) OpenForReading(ctx context.Context, row *gallery.Repository) (*OpenView, error) {
 	r, err := c.repo(row.Key)
 	if err != nil {
 		return nil, err
@@ -121,9 +121,9 @@ func (c *RepositoryCache) startLoad(r *repo, row *gallery.Repository) *load {
 	r.load = l
 	c.loads.Go(func() {
 		defer close(l.done)
-		lease, err := c.Open(c.background, row)
+		view, err := c.Open(c.background, row)
 		if err == nil {
-			lease.Release()
+			view.Release()
 		}
 		l.err = err
 		c.mu.Lock()

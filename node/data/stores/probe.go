@@ -44,7 +44,7 @@ func (m *Manager) admit(ctx context.Context, c config.Store, g *writeGuard, clus
 	if ours && m.previousProbe(id) != nil {
 		if have.Generation < cluster.Generation {
 			have.Generation = cluster.Generation
-			g.takeOver = func(ctx context.Context, s blobstore.Store) error { return m.takeOver(ctx, c.Name, s, have) }
+			g.raiseGeneration = func(ctx context.Context, s blobstore.Store) error { return m.raiseGeneration(ctx, c.Name, s, have) }
 		}
 		if err := g.test(ctx); g.failed() == nil {
 			return id, err

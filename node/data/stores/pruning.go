@@ -146,8 +146,8 @@ func (c *RepositoryCache) refresh(ctx context.Context, r *repo, row *gallery.Rep
 	if download, _ := pending.Backlog(); download == 0 {
 		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 		defer cancel()
-		if lease, err := c.Open(ctx, row); err == nil {
-			lease.Release()
+		if view, err := c.Open(ctx, row); err == nil {
+			view.Release()
 		}
 	}
 	c.mu.Lock()

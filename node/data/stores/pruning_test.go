@@ -54,7 +54,7 @@ func TestNodePrunesItsCache(t *testing.T) {
 				t.Errorf("%s: the segment exists: %v", when, !kept)
 			}
 		}
-		open := func() *Lease {
+		open := func() *OpenView {
 			l, err := r.Open(t.Context(), &r.row)
 			if err != nil {
 				t.Fatal(err)

@@ -111,7 +111,7 @@ func TestOpenViewIsLeasedAtOnce(t *testing.T) {
 // Only the views that are in use or were used most recently stay open.
 func TestUnusedViewsAreClosed(t *testing.T) {
 	r := newRig(t)
-	open := func(slot int) *Lease {
+	open := func(slot int) *OpenView {
 		row := r.row
 		if slot != row.Key.Slot {
 			row.Key.Slot, row.Segments = slot, nil
@@ -137,7 +137,7 @@ func TestUnusedViewsAreClosed(t *testing.T) {
 		t.Errorf("in use: %t, used last: %t %t, used long ago: %t, %d unused", there(r.row.Key.Slot), there(2), there(1+2*maxUnused), there(3), len(r.unused))
 	}
 	chunks := 0
-	count := func(v *Lease) {
+	count := func(v *OpenView) {
 		chunks = 0
 		if err := v.Packs(func(_ int, _ index.Pack, d *pack.Directory) error { chunks += len(d.Frames); return nil }); err != nil || chunks == 0 {
 			t.Errorf("%d frames, %v", chunks, err)

@@ -27,7 +27,7 @@ func (r *rig) addSegments(t *testing.T, n int) (samples []chunk.ID) {
 	return samples
 }
 
-func (r *rig) read(t *testing.T, segments int, ids ...chunk.ID) *Lease {
+func (r *rig) read(t *testing.T, segments int, ids ...chunk.ID) *OpenView {
 	t.Helper()
 	row := r.row
 	row.Segments = row.Segments[:segments]

@@ -69,9 +69,9 @@ type writeGuard struct {
 	refused   refusals
 	heldUntil time.Time                                   // see refusalHold
 	pending   map[context.Context]context.CancelCauseFunc // the writes in progress
-	// takeOver, if set, writes a cluster generation that the store lacks. Nothing else changes the store before it has
+	// raiseGeneration, if set, writes a cluster generation that the store lacks. Nothing else changes the store before it has
 	// succeeded (C8).
-	takeOver func(context.Context, blobstore.Store) error
+	raiseGeneration func(context.Context, blobstore.Store) error
 }
 
 func newWriteGuard(s blobstore.Store, self gallery.NodeID) *writeGuard {
@@ -85,7 +85,7 @@ func newWriteGuard(s blobstore.Store, self gallery.NodeID) *writeGuard {
 
 // on returns a guard with the same findings for another client of the same store. g must no longer be used.
 func (g *writeGuard) on(s blobstore.Store) *writeGuard {
-	return &writeGuard{Store: s, key: g.key, testDue: g.testDue, pending: g.pending, failure: g.failure, takeOver: g.takeOver}
+	return &writeGuard{Store: s, key: g.key, testDue: g.testDue, pending: g.pending, failure: g.failure, raiseGeneration: g.raiseGeneration}
 }
 
 func (g *writeGuard) Unwrap() blobstore.Store { return g.Store }
@@ -103,7 +103,7 @@ func (g *writeGuard) Copy(ctx context.Context, from, to string) error {
 func (g *writeGuard) Delete(ctx context.Context, key string) error {
 	g.mu.Lock()
 	failure := g.failure
-	outdated := g.takeOver != nil
+	outdated := g.raiseGeneration != nil
 	g.heldUntil = time.Time{} // the freed space would explain a successful test
 	g.mu.Unlock()
 	if failure != nil && outdated {
@@ -119,7 +119,7 @@ func (g *writeGuard) write(parent context.Context, key string, size int, call fu
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	g.mu.Lock()
-	if failure := g.failure; failure != nil && (failure.blocked() || g.takeOver != nil) {
+	if failure := g.failure; failure != nil && (failure.blocked() || g.raiseGeneration != nil) {
 		g.mu.Unlock()
 		return failure
 	}
@@ -196,7 +196,7 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 
 		g.mu.Lock()
 		size := max(g.testSize, minTestSize)
-		takeOver := g.takeOver
+		takeOver := g.raiseGeneration
 		g.mu.Unlock()
 		err = within(ctx, writeTimeout+time.Duration(size/minTestRate)*time.Second, func(ctx context.Context) error {
 			if takeOver != nil {
@@ -229,7 +229,7 @@ func (g *writeGuard) pass() error {
 	g.refused.testPassed = true
 	g.failure = nil
 	g.testSize = 0
-	g.takeOver = nil
+	g.raiseGeneration = nil
 	return nil
 }
 

@@ -29,7 +29,7 @@ func damagedDisks(v *state.View, target string) []*gallery.Disk {
 	if version == nil {
 		return nil
 	}
-	return state.Custody(v).DamagedDisks(version)
+	return v.DamagedDisks(version)
 }
 
 // startRepairs queues the repairs that a completed upload can supply. They would otherwise wait for their next retry.

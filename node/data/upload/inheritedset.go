@@ -13,5 +13,5 @@ func isGivenSet(v *state.View, target string, set gallery.EncryptionSetRef) bool
 	id, _ := armid.ParseID(target) // an invalid one names no image
 	ref, _ := gallery.ParseVersionRef(id.Subscription(), strings.Join(id.Names(), "/"))
 	image := v.Image(ref.ImageRef)
-	return image != nil && strings.EqualFold(image.Scope(), id.Parent().String()) && state.SetIsGiven(v, ref, set)
+	return image != nil && strings.EqualFold(image.Scope(), id.Parent().String()) && v.EncryptionSetIsGiven(ref, set)
 }

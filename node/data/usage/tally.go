@@ -89,7 +89,7 @@ func marksOf(v *state.View, store gallery.StoreID) map[gallery.RepositoryKey]mar
 
 	all := map[gallery.RepositoryKey]marks{}
 	for _, k := range keys {
-		row, history := v.Repository(k), state.Custody(v).Leases(k)
+		row, history := v.Repository(k), v.LeaseHistory(k)
 		m := marks{
 			leases:    history.Leases,
 			truncated: history.Since > 0,

@@ -86,7 +86,7 @@ func (c *cluster) apply(change func(*state.Tx)) {
 func (c *cluster) grantLease() (epoch uint64) {
 	c.apply(func(tx *state.Tx) {
 		epoch = tx.Index()
-		history := *state.Custody(tx.View).Leases(key)
+		history := *tx.View.LeaseHistory(key)
 		history.Leases = slices.Concat(history.Leases, []gallery.GrantedLease{{Epoch: epoch}})
 		state.Put(tx, &history)
 	})

@@ -30,7 +30,7 @@ func (d *Disk) ConcurrentReads() int {
 	if len(d.chunks.repos) == 0 {
 		return nearReads
 	}
-	return min(maxReads, d.chunks.repos[0].reader.ReadLink().Allowed(nearReads))
+	return min(maxReads, d.chunks.repos[0].reader.ReadPath().Allowed(nearReads))
 }
 
 type storedFrames struct{ chunks *chunks }

@@ -174,7 +174,7 @@ func (inv *Inventory) chooseDefinition(candidates []named[*catalog.Definition]) 
 		}
 		merged.EncryptedDomains = slices.Concat(merged.EncryptedDomains, other.entry.EncryptedDomains)
 		merged.Channels = slices.DeleteFunc(merged.Channels, func(c catalog.Channel) bool {
-			return channelIndex(other.entry, c.Name) < 0 && recovery.Witnessed(other.from.writer, c.Moved) // it was deleted later
+			return channelIndex(other.entry, c.Name) < 0 && recovery.KnownTo(other.from.writer, c.Moved) // it was deleted later
 		})
 		for _, c := range other.entry.Channels {
 			i := channelIndex(&merged, c.Name)

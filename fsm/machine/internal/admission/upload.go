@@ -74,7 +74,7 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 		return gallery.SecondSpelling(ref, old.Ref.Version)
 	case old != nil && old.Importing():
 		return nil // the version passed admission when it was created
-	case state.ReplaceableImport(view, old): // the upload is for its successor, so the rules below apply
+	case view.ReplaceableImport(old): // the upload is for its successor, so the rules below apply
 	case old != nil && mayCure(view, old, c):
 		return nil // a repair does not change the version, so locks and the version quota do not apply
 	case old != nil:
@@ -96,10 +96,10 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 // and size as that disk. Its content is not known yet.
 func mayCure(view *state.View, version *gallery.ImageVersion, c *command.UploadOpen) bool {
 	alike := func(d *gallery.Disk) bool { return d.Domain == c.Domain && d.Size == c.Size }
-	if apply.Knows(view, feature.RevivingUploads) && slices.ContainsFunc(state.Custody(view).LostDisks(version), alike) {
+	if apply.Knows(view, feature.RevivingUploads) && slices.ContainsFunc(view.LostDisks(version), alike) {
 		return true
 	}
-	return apply.Knows(view, feature.CuringUploads) && slices.ContainsFunc(state.Custody(view).DamagedDisks(version), alike)
+	return apply.Knows(view, feature.CuringUploads) && slices.ContainsFunc(view.DamagedDisks(version), alike)
 }
 
 // ExistingTarget returns the version that an upload's target names, or nil. The uploader's rights were checked for the

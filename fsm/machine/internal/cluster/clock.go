@@ -87,7 +87,7 @@ func (r rewind) credentials() {
 	apply.Rewrite(r.Tx, r.AllDownloadURLs(), func(u *gallery.DownloadURL) bool { return r.shiftIfFuture(&u.Created, &u.Expires) })
 	apply.Rewrite(r.Tx, r.AccessTokens(), func(t *gallery.AccessToken) bool { return r.shiftToken(&t.Created, &t.Expires) })
 	apply.Rewrite(r.Tx, r.JoinTokens(), func(t *gallery.JoinToken) bool { return r.shiftToken(&t.Created, &t.Expires) })
-	apply.Rewrite(r.Tx, state.HostJoinTokens(r.View, ""), func(t *gallery.HostJoinToken) bool {
+	apply.Rewrite(r.Tx, r.View.HostJoinTokens(""), func(t *gallery.HostJoinToken) bool {
 		return r.shiftToken(&t.Created, &t.Expires)
 	})
 	for _, tenant := range r.Tenants() {

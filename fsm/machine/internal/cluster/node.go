@@ -44,7 +44,7 @@ func useJoinToken(tx *state.Tx, c *command.NodeJoin) error {
 			"the join token is invalid, already used or expired; create one with loggia members join-token")
 	}
 	if apply.Knows(tx.View, feature.NodeJoinTerms) {
-		if obstacle := state.NodeJoinObstacle(tx.View, t, tx.Now()); obstacle != "" {
+		if obstacle := tx.NodeJoinObstacle(t, tx.Now()); obstacle != "" {
 			return apply.Fail(gallery.ErrUnauthenticated, string(c.Node.ID),
 				"the join token is not valid: %s; create one with loggia members join-token", obstacle)
 		}
@@ -129,7 +129,7 @@ func nodeRemove(e *apply.Entry, c *command.NodeRemove) (*apply.None, error) {
 
 // endNodeTokens deletes the operator tokens of nodes, and counts them in the entry's event.
 func endNodeTokens(e *apply.Entry, nodes ...*gallery.Node) error {
-	tokens := state.TokensOfNodes(e.View, nodes...)
+	tokens := e.TokensOfNodes(nodes...)
 	if err := identity.DeleteAccessTokens(e.Tx, tokens...); err != nil {
 		return err
 	}

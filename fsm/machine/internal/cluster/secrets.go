@@ -20,11 +20,11 @@ func secretsReplace(e *apply.Entry, c *command.SecretsReplace) (*apply.None, err
 		}
 	}
 	deleteAll(e.Tx, e.JoinTokens())
-	deleteAll(e.Tx, state.HostJoinTokens(e.View, ""))
+	deleteAll(e.Tx, e.HostJoinTokens(""))
 	deleteAll(e.Tx, e.SigningKeys())
 	deleteAll(e.Tx, e.AllDownloadURLs())
 	// A node that repeats its join request needs no token, and the response has the cluster secret.
-	deleteAll(e.Tx, state.RequestsOfKind(e.View, uint16(command.KindNodeJoin)))
+	deleteAll(e.Tx, e.RequestsOfKind(uint16(command.KindNodeJoin)))
 	tenancy.CancelDeployments(e.Tx) // their input is sealed with the old secret, and they run with their caller's rights
 
 	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {

@@ -137,7 +137,7 @@ func DropDownloads(tx *state.Tx, ref gallery.VersionRef) {
 
 func bootHintPut(e *apply.Entry, c *command.BootHintPut) (*apply.None, error) {
 	row := &gallery.BootHint{Version: c.Version, LUN: c.LUN, Root: c.Root, Order: c.Order, Recorded: e.Now()}
-	if err := state.CheckBootHint(e.View, row); err != nil {
+	if err := e.CheckBootHint(row); err != nil {
 		return nil, err
 	}
 	state.Put(e.Tx, row)

@@ -26,7 +26,7 @@ func contentOf(view *state.View, v *gallery.ImageVersion) digest.Digest {
 }
 
 func knownBuilds(view *state.View, ref gallery.ImageRef) []gallery.Build {
-	if h := state.BuildHistory(view, ref); h != nil {
+	if h := view.BuildHistory(ref); h != nil {
 		return h.Builds
 	}
 	return nil
@@ -71,7 +71,7 @@ func findBuild(view *state.View, ref gallery.ImageRef, content digest.Digest) (g
 // whether it did. finished is the row that completing the import would write. It is not stored yet, so no reader ever
 // sees a duplicate.
 func discardKnownBuild(e *apply.Entry, importing, finished *gallery.ImageVersion) bool {
-	if !e.Knows(feature.MirrorBuilds) || !state.ImportedByMirror(e.View, importing) || len(finished.Imports) > 0 {
+	if !e.Knows(feature.MirrorBuilds) || !e.ImportedByMirror(importing) || len(finished.Imports) > 0 {
 		return false
 	}
 	image := importing.Ref.ImageRef
@@ -81,7 +81,7 @@ func discardKnownBuild(e *apply.Entry, importing, finished *gallery.ImageVersion
 	}
 	if m := e.Mirror(image); m != nil && m.Status.Pending != nil && m.Status.Pending.ID == importing.Imports[0].ID {
 		row, pending := *m, *m.Status.Pending
-		rememberBuild(e.Tx, image, build, state.VerifiedSource(e.View, pending))
+		rememberBuild(e.Tx, image, build, e.VerifiedSource(pending))
 		markCurrent(e.View, &row.Status, build.Version, pending.Signed, pending.Modified)
 		putMirror(e.Tx, row)
 	}
@@ -146,7 +146,7 @@ func putBuilds(tx *state.Tx, image gallery.ImageRef, builds []gallery.Build, max
 	}
 	if len(builds) > 0 {
 		state.Put(tx, &gallery.BuildHistory{Image: image, Builds: builds})
-	} else if old := state.BuildHistory(tx.View, image); old != nil {
+	} else if old := tx.BuildHistory(image); old != nil {
 		state.Delete(tx, old)
 	}
 }

@@ -144,7 +144,7 @@ func addTarget(tx *state.Tx, row, old *gallery.ImageVersion, from, to gallery.Re
 // the drained region.
 func keepLatest(view *state.View, row *gallery.ImageVersion, region gallery.RegionName) (excluded bool) {
 	latest := view.Latest(region, row.Ref.ImageRef)
-	if latest == nil || state.CompareAsLatest(view, row, latest) < 0 || row.Publishing.ExcludedFromLatest(region) {
+	if latest == nil || view.CompareAsLatest(row, latest) < 0 || row.Publishing.ExcludedFromLatest(region) {
 		return false
 	}
 	row.Publishing.ExcludeFromLatest = true

@@ -128,7 +128,7 @@ func discardFailedImport(e *apply.Entry, row *gallery.ImageVersion, keep ...gall
 	switch {
 	case !row.ImportFailed() || len(row.Disks) > 0:
 		return apply.Fail(gallery.ErrConflict, name, "it has disks, or its import is running; use loggia version delete")
-	case state.ImportedByMirror(e.View, row):
+	case e.ImportedByMirror(row):
 		return apply.Fail(gallery.ErrConflict, name, "its import belongs to the image's mirror; use another version number")
 	case e.Revocation(row.Ref) != nil:
 		return apply.Fail(gallery.ErrRevoked, name, "it was revoked; use another version number")

@@ -86,7 +86,7 @@ func mirrorDelete(e *apply.Entry, c *command.MirrorDelete) (*apply.None, error) 
 
 // dropMirror removes the mirror and the build history of an image that is being deleted.
 func dropMirror(tx *state.Tx, ref gallery.ImageRef) {
-	if history := state.BuildHistory(tx.View, ref); history != nil {
+	if history := tx.BuildHistory(ref); history != nil {
 		hosts.KeepRevocations(tx, ref, history.Builds...) // of versions that were deleted before cluster version 13
 		state.Delete(tx, history)
 	}
@@ -110,7 +110,7 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 		row.Status.PassedOver = c.PassedOver
 	}
 
-	version, known := state.MirroredVersion(e.View, old, c.Checksum, c.File)
+	version, known := e.MirroredVersion(old, c.Checksum, c.File)
 	switch rejected := s.Rejected; {
 	case c.Error != "":
 		failMirrorImport(e, row, c.Error)
@@ -245,7 +245,7 @@ func trackMirror(tx *state.Tx, ref gallery.VersionRef, row *gallery.ImageVersion
 		s.Last = &pending
 		markCurrent(tx.View, s, pending.Version, pending.Signed, pending.Modified)
 		build := gallery.Build{Version: ref.Version, Content: contentOf(tx.View, row)}
-		rememberBuild(tx, ref.ImageRef, build, state.VerifiedSource(tx.View, pending))
+		rememberBuild(tx, ref.ImageRef, build, tx.VerifiedSource(pending))
 		putMirror(tx, mirror)
 	}
 }

@@ -233,7 +233,7 @@ func checkTargets(view *state.View, row, old *gallery.ImageVersion) error {
 			if old != nil && old.Publishing.ReplicasIn(t.Region, set.StorageClass) > 0 {
 				continue // already placed
 			}
-			if state.WitnessRegion(view, t.Region) { // Slots would refuse it too, but blame the storage class
+			if view.WitnessRegion(t.Region) { // Slots would refuse it too, but blame the storage class
 				return apply.Invalid("", fmt.Sprintf("%s[%d].name", apply.TargetsField, i),
 					"region %q has only a witness, which stores no images; name other regions", t.Region)
 			}

@@ -83,7 +83,7 @@ func UnboundTime(tx *state.Tx) time.Time {
 	for host := range tx.Hosts("") {
 		add(host.Scope)
 	}
-	for _, token := range state.HostJoinTokens(tx.View, "") {
+	for _, token := range tx.HostJoinTokens("") {
 		add(token.Scope)
 	}
 	var offset time.Duration
@@ -119,8 +119,8 @@ func hostRetry(e *apply.Entry, c *command.HostRetry) (*gallery.Host, error) {
 func hostDelete(e *apply.Entry, c *command.HostDelete) (*apply.None, error) {
 	row, err := existingHost(e.View, c.Ref, c.If)
 	if err == nil {
-		for _, r := range state.Rollouts(e.View).All() { // a host that joins again can get the same id
-			if member := state.Rollouts(e.View).Member(r, row.ID); member != nil {
+		for _, r := range e.Rollouts() { // a host that joins again can get the same id
+			if member := e.RolloutMember(r, row.ID); member != nil {
 				state.Delete(e.Tx, member)
 			}
 		}
@@ -218,7 +218,7 @@ func KeepRevocations(tx *state.Tx, image gallery.ImageRef, builds ...gallery.Bui
 
 // TrimRevokedContents deletes the oldest rows of a subscription, until at most limit are left.
 func TrimRevokedContents(tx *state.Tx, sub gallery.SubscriptionID, limit int) {
-	for _, row := range oldestRevokedContents(state.RevokedContents(tx.View, sub), limit) {
+	for _, row := range oldestRevokedContents(tx.RevokedContents(sub), limit) {
 		state.Delete(tx, row)
 	}
 }

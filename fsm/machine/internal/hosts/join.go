@@ -15,14 +15,14 @@ func joinTokenPut(e *apply.Entry, c *command.HostJoinTokenPut) (*gallery.HostJoi
 	switch {
 	case e.Subscription(row.Subscription) == nil:
 		return nil, apply.NotFound("subscription", row.Subscription)
-	case state.HostJoinToken(e.View, row.ID) != nil:
+	case e.HostJoinToken(row.ID) != nil:
 		return nil, apply.Fail(gallery.ErrConflict, string(row.ID), "the token exists already")
 	}
-	others := state.HostJoinTokens(e.View, row.Subscription)
+	others := e.HostJoinTokens(row.Subscription)
 	kept := 0
 	for _, t := range others {
 		// Until it expires or its space is needed, an invalid token stays, so that a join can say what is wrong.
-		if !e.Now().Before(t.Expires) || len(others) >= gallery.MaxHostJoinTokens && state.HostJoinObstacle(e.View, t, e.Now()) != "" {
+		if !e.Now().Before(t.Expires) || len(others) >= gallery.MaxHostJoinTokens && e.HostJoinObstacle(t, e.Now()) != "" {
 			state.Delete(e.Tx, t)
 		} else {
 			kept++
@@ -40,7 +40,7 @@ func joinTokenPut(e *apply.Entry, c *command.HostJoinTokenPut) (*gallery.HostJoi
 }
 
 func joinTokenDelete(e *apply.Entry, c *command.HostJoinTokenDelete) (*apply.None, error) {
-	row := state.HostJoinToken(e.View, c.ID)
+	row := e.HostJoinToken(c.ID)
 	if row == nil || row.Subscription != c.Subscription {
 		return nil, apply.NotFound("join token", c.ID)
 	}
@@ -57,10 +57,10 @@ func hostJoin(e *apply.Entry, c *command.HostJoin) (*gallery.Host, error) {
 		return nil, apply.Fail(gallery.ErrConflict, c.Ref.Name,
 			"the subscription already has a host of this name; choose another name, or delete that host first")
 	}
-	t := state.HostJoinToken(e.View, c.Token)
+	t := e.HostJoinToken(c.Token)
 	obstacle := "it was revoked"
 	if t != nil && t.Subscription == c.Ref.Subscription {
-		obstacle = state.HostJoinObstacle(e.View, t, e.Now())
+		obstacle = e.HostJoinObstacle(t, e.Now())
 	}
 	if obstacle != "" {
 		return nil, apply.Fail(gallery.ErrUnauthenticated, "", "the join token is not valid: %s; create a new one", obstacle)

@@ -39,7 +39,7 @@ func accessTokenDelete(e *apply.Entry, c *command.AccessTokenDelete) (*apply.Non
 // DeleteAccessTokens deletes tokens, unless they include the last valid operator token.
 func DeleteAccessTokens(tx *state.Tx, rows ...*gallery.AccessToken) error {
 	if apply.Knows(tx.View, feature.LastOperatorToken) {
-		if err := state.CheckOperatorRemains(tx.View, tx.Now(), rows...); err != nil {
+		if err := tx.CheckOperatorRemains(tx.Now(), rows...); err != nil {
 			return err
 		}
 	}
@@ -78,7 +78,7 @@ func expireTokens(e *apply.Entry, _ *command.ExpireTokens) (*command.Expired, er
 	if apply.ExpiryHeld(e.View) {
 		return &command.Expired{}, nil
 	}
-	tokens := state.ExpiredTokens(e.View, e.Now(), command.MaxExpired)
+	tokens := e.ExpiredTokens(e.Now(), command.MaxExpired)
 	for _, t := range tokens.Access {
 		state.Delete(e.Tx, t)
 	}

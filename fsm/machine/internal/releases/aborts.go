@@ -14,7 +14,7 @@ import (
 
 // setSkipped stores whether latest skips a version.
 func setSkipped(tx *state.Tx, ref gallery.VersionRef, skipped bool) {
-	if outcome := state.Rollouts(tx.View).Outcome(ref); outcome.SkippedByLatest != skipped {
+	if outcome := tx.RolloutOutcome(ref); outcome.SkippedByLatest != skipped {
 		outcome.SkippedByLatest = skipped
 		state.Put(tx, &outcome)
 	}
@@ -22,8 +22,7 @@ func setSkipped(tx *state.Tx, ref gallery.VersionRef, skipped bool) {
 
 // SkipEarlierFailures runs when the cluster reaches feature.SkippedFailures, for the rollouts that were aborted before.
 func SkipEarlierFailures(tx *state.Tx) {
-	rollouts := state.Rollouts(tx.View)
-	for _, r := range rollouts.All() {
+	for _, r := range tx.Rollouts() {
 		for _, number := range r.Aborted {
 			setSince := func(m gallery.ChannelMove) bool {
 				mayBeLater := number != r.Version || !m.Time.Before(r.Updated) // only the last abort has a time
@@ -31,19 +30,19 @@ func SkipEarlierFailures(tx *state.Tx) {
 			}
 			released := func(c *gallery.Channel) bool { return slices.ContainsFunc(c.History, setSince) }
 			ref := gallery.VersionRef{ImageRef: r.Image, Version: number}
-			if rollouts.Outcome(ref).FailedOn != "" && !slices.ContainsFunc(tx.Channels(r.Image), released) {
+			if tx.RolloutOutcome(ref).FailedOn != "" && !slices.ContainsFunc(tx.Channels(r.Image), released) {
 				setSkipped(tx, ref, true)
 			}
 		}
 	}
 }
 
-// undoneRollout is state.RolloutQueries.Undone from the cluster version on at which apply heeds it.
+// undoneRollout is View.UndoneRollout from the cluster version on at which apply heeds it.
 func undoneRollout(e *apply.Entry, c *gallery.Channel) *gallery.Rollout {
 	if !e.Knows(feature.UndoneRollouts) {
 		return nil
 	}
-	return state.Rollouts(e.View).Undone(c)
+	return e.UndoneRollout(c)
 }
 
 // checkRollbackAfterAbort refuses a rollback whose sender may not know that the release has already been undone. It would

@@ -40,7 +40,7 @@ func setChannel(e *apply.Entry, by author, c *command.ChannelSet) (*apply.None, 
 		if err := checkChannelVersion(e.View, &row, *c.Version, regions); err != nil {
 			return nil, apply.WithResource(err, row.String())
 		}
-		abortRollout(e, by, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
+		abortRollout(e, by, e.Rollout(c.Image, c.Name), gallery.RolloutByMove)
 		if len(regions) == 0 {
 			forgetAbort(e.Tx, c.Image, c.Name, *c.Version)
 		}
@@ -143,7 +143,7 @@ func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, e
 	}
 
 	row := *old
-	if abortRollout(e, by, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByRollback) {
+	if abortRollout(e, by, e.Rollout(c.Image, c.Name), gallery.RolloutByRollback) {
 		putChannel(e, &row) // the rollout was the last release, so the channel's own version stays
 		return nil, nil
 	}
@@ -237,11 +237,11 @@ func channelDelete(e *apply.Entry, c *command.ChannelDelete) (*apply.None, error
 
 // dropChannel deletes a channel with its rollout and its part in pins.
 func dropChannel(tx *state.Tx, c *gallery.Channel) {
-	if r := state.Rollouts(tx.View).Of(c.Image, c.Name); r != nil {
+	if r := tx.Rollout(c.Image, c.Name); r != nil {
 		dropMembers(tx, r)
 		state.Delete(tx, r)
 	}
-	for _, host := range state.PinnedHosts(tx.View, c.Image) {
+	for _, host := range tx.PinnedHosts(c.Image) {
 		pin := *host.Pin(c.Image)
 		pin.Selectors = without(pin.Selectors, string(c.Name))
 		putPin(tx, host, pin)
@@ -330,7 +330,7 @@ func CheckNotOnChannel(view *state.View, ref gallery.VersionRef) error {
 		return apply.Fail(gallery.ErrInUse, ref.String(), "it is on channel %s%s; move or delete the channel first",
 			c.Name, inRegions(view.ChannelRegions(c, ref.Version)))
 	}
-	for _, r := range state.Rollouts(view).OfImage(ref.ImageRef) {
+	for _, r := range view.RolloutsOfImage(ref.ImageRef) {
 		if r.Active() && r.Version == ref.Version {
 			return apply.Fail(gallery.ErrInUse, ref.String(), "it is rolling out on channel %s; abort the rollout first", r.Channel)
 		}

@@ -60,7 +60,7 @@ func noteDisk(e *apply.Entry, image gallery.ImageRef, number gallery.Version) {
 	if row == nil || !e.Knows(feature.ReleaseAuthors) {
 		return
 	}
-	if root := state.OSRoot(e.View, row); root != "" {
+	if root := e.OSRoot(row); root != "" {
 		e.AddNote("disk " + root)
 	}
 }

@@ -17,7 +17,7 @@ func hostPin(e *apply.Entry, c *command.HostPin) (*gallery.Host, error) {
 		return nil, apply.NotFound("host", c.Ref.Name)
 	}
 	if old.Pin(c.Image) == nil {
-		if !state.HostReads(e.View, old, string(c.Image.Gallery), c.Image.Image) || e.Image(c.Image) == nil {
+		if !e.HostReads(old, string(c.Image.Gallery), c.Image.Image) || e.Image(c.Image) == nil {
 			return nil, apply.Fail(gallery.ErrNotFound, c.Image.String(),
 				"the host's scope has no such image; see loggia host show %s", c.Ref.Name)
 		} else if c.Version == nil {
@@ -56,7 +56,7 @@ func newPin(view *state.View, host *gallery.Host, ref gallery.VersionRef) (pin g
 			regions = append(regions, status.Agent.Region)
 		}
 		for _, report := range status.Images {
-			f, ok := state.HostFollows(view, host, report.Follow)
+			f, ok := view.HostFollows(host, report.Follow)
 			if ok && !report.Retired && f.Audience == state.Owner && f.Image.Fold() == ref.ImageRef.Fold() {
 				follows = append(follows, f.Selector.String())
 			}
@@ -109,7 +109,7 @@ func putPin(tx *state.Tx, host *gallery.Host, pin gallery.HostPin) *gallery.Host
 }
 
 func hostsPinnedTo(view *state.View, ref gallery.VersionRef) []*gallery.Host {
-	return slices.DeleteFunc(state.PinnedHosts(view, ref.ImageRef), func(h *gallery.Host) bool {
+	return slices.DeleteFunc(view.PinnedHosts(ref.ImageRef), func(h *gallery.Host) bool {
 		return h.Pin(ref.ImageRef).Version.Version != ref.Version
 	})
 }
@@ -118,11 +118,11 @@ func hostsPinnedTo(view *state.View, ref gallery.VersionRef) []*gallery.Host {
 // required signature.
 func checkAssignmentsSigned(view *state.View, c *gallery.Channel) error {
 	const problem = "which would have no signature by the required key; sign it with that key, or "
-	if r := state.Rollouts(view).Of(c.Image, c.Name); r.Active() && !signedForChannel(view, c, r.Version) {
+	if r := view.Rollout(c.Image, c.Name); r.Active() && !signedForChannel(view, c, r.Version) {
 		return apply.Fail(gallery.ErrConflict, c.String(), "it is rolling out %s, "+problem+"abort the rollout first", r.Version)
 	}
 	signed := map[gallery.Version]bool{}
-	for _, host := range state.PinnedHosts(view, c.Image) {
+	for _, host := range view.PinnedHosts(c.Image) {
 		pin := host.Pin(c.Image)
 		if number := pin.Version.Version; !signed[number] && slices.Contains(pin.Selectors, string(c.Name)) {
 			signed[number] = signedForChannel(view, c, number)

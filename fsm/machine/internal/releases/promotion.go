@@ -35,7 +35,7 @@ func rolloutPromote(e *apply.Entry, c *command.RolloutPromote) (*apply.None, err
 
 // promotionRefusal says why an active rollout cannot be promoted, or returns "".
 func promotionRefusal(view *state.View, r *gallery.Rollout, c *command.RolloutPromote) string {
-	hosts, _ := state.Rollouts(view).Hosts(r)
+	hosts, _ := view.RolloutHosts(r)
 	hasMembers := slices.ContainsFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil })
 	switch {
 	case r.State == gallery.RolloutHalted:

@@ -32,7 +32,7 @@ func channelRestore(e *apply.Entry, c *command.ChannelRestore) (*apply.None, err
 		return !sameVersions(top(old.Stack(r.Name)), top(row.Stack(r.Name)))
 	})
 	if moved {
-		abortRollout(e, authorOf(e, ""), state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
+		abortRollout(e, authorOf(e, ""), e.Rollout(c.Image, c.Name), gallery.RolloutByMove)
 	}
 	if moved && len(row.Default) > 0 {
 		forgetAbort(e.Tx, c.Image, c.Name, row.Default[0].Version)

@@ -36,7 +36,7 @@ func versionRevoke(e *apply.Entry, c *command.VersionRevoke) (*apply.None, error
 
 	e.AddNote("reason: " + c.Reason)
 	by := authorOf(e, strings.ToValidUTF8(c.Reason[:min(len(c.Reason), gallery.MaxReleaseReason)], ""))
-	for _, r := range state.Rollouts(e.View).OfImage(c.Ref.ImageRef) {
+	for _, r := range e.RolloutsOfImage(c.Ref.ImageRef) {
 		if r.Version == c.Ref.Version {
 			abortRollout(e, by, r, gallery.RolloutByRevocation)
 		}
@@ -50,7 +50,7 @@ func versionRevoke(e *apply.Entry, c *command.VersionRevoke) (*apply.None, error
 // undo.
 func SetRevocation(tx *state.Tx, ref gallery.VersionRef, r *gallery.Revocation) {
 	old := tx.Moderation(ref)
-	if r == nil && tx.Revocation(ref) == nil && state.RevocationUndone(tx.View, ref) == 0 {
+	if r == nil && tx.Revocation(ref) == nil && tx.RevocationUndone(ref) == 0 {
 		return
 	}
 	row := gallery.Moderation{Version: ref}
@@ -75,7 +75,7 @@ func recordOnChannels(e *apply.Entry, by author, ref gallery.VersionRef, action 
 		row := *old
 		if action == gallery.ChannelActionRevoke && e.Knows(feature.RolloutEvidence) {
 			// The order is stored, so that neither a later rollout nor the deletion of the revoked version moves the channel.
-			changeStacks(&row, nil, func(stack channelStack) channelStack { return state.Rollouts(e.View).FallbackOrder(stack, ref) })
+			changeStacks(&row, nil, func(stack channelStack) channelStack { return e.FallbackOrder(stack, ref) })
 		}
 		recordChannelMove(e, by, &row, action, ref.Version, regions)
 		putChannel(e, &row)
@@ -150,7 +150,7 @@ func reportDecide(e *apply.Entry, c *command.ReportDecide) (*apply.None, error) 
 		putModeration(e.Tx, &gallery.Moderation{
 			Version:          c.Version,
 			Revocation:       e.Revocation(c.Version),
-			RevocationUndone: state.RevocationUndone(e.View, c.Version),
+			RevocationUndone: e.RevocationUndone(c.Version),
 		})
 		return nil, nil
 	}

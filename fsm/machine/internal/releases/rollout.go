@@ -22,11 +22,11 @@ func rolloutStart(e *apply.Entry, c *command.RolloutStart) (*apply.None, error) 
 	if err != nil {
 		return nil, err
 	}
-	if last := state.Rollouts(e.View).Of(r.Image, r.Channel); last.Active() {
+	if last := e.Rollout(r.Image, r.Channel); last.Active() {
 		e.AddNote(fmt.Sprintf("supersedes %s", last.Version))
 		stopRollout(e.Tx, by, *last, gallery.RolloutAborted, gallery.RolloutByMove)
 	}
-	if last := state.Rollouts(e.View).Of(r.Image, r.Channel); last != nil {
+	if last := e.Rollout(r.Image, r.Channel); last != nil {
 		r.Setbacks = last.Setbacks
 	}
 	setBusy(e, r, true)
@@ -46,12 +46,12 @@ func PlanRollout(view *state.View, c *command.RolloutStart) (*gallery.Rollout, [
 		return nil, nil, err
 	}
 	r := &gallery.Rollout{Image: channel.Image, Channel: channel.Name, Version: c.Version, Plan: c.Plan, State: gallery.RolloutRunning}
-	hosts, _ := state.Rollouts(view).Hosts(r)
+	hosts, _ := view.RolloutHosts(r)
 	// This comes first, so that a dry run tells whether an abort would make way for the version.
 	if err := checkRolloutVersion(view, channel, r.Version, hosts); err != nil {
 		return nil, nil, apply.WithResource(err, r.String())
 	}
-	if last := state.Rollouts(view).Of(r.Image, r.Channel); last.Active() && !c.Supersede {
+	if last := view.Rollout(r.Image, r.Channel); last.Active() && !c.Supersede {
 		return nil, nil, apply.Fail(gallery.ErrConflict, r.String(),
 			"the rollout of %s is %s, and a channel has one at a time; let it end, or run loggia rollout abort", last.Version, last.State)
 	} else if last != nil {
@@ -132,7 +132,7 @@ func setBusy(e *apply.Entry, r *gallery.Rollout, busy bool) {
 
 // rolloutToChange returns a copy of a rollout, which must be in one of the given states.
 func rolloutToChange(view *state.View, t command.RolloutTarget, states ...gallery.RolloutState) (*gallery.Rollout, error) {
-	old := state.Rollouts(view).Of(t.Image, t.Channel)
+	old := view.Rollout(t.Image, t.Channel)
 	if old == nil {
 		return nil, apply.NotFound("rollout", &gallery.Channel{Image: t.Image, Name: t.Channel})
 	}
@@ -163,7 +163,7 @@ func advance(e *apply.Entry, r *gallery.Rollout) (*apply.None, error) {
 	setBusy(e, r, true)
 	r.SoakEnd = time.Time{}
 	r.Busy = 0
-	hosts, _ := state.Rollouts(e.View).Hosts(r)
+	hosts, _ := e.RolloutHosts(r)
 	inWave := !slices.ContainsFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil })
 	if inWave {
 		fillWave(e, r, hosts)
@@ -197,7 +197,7 @@ func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, e
 		if host == nil {
 			continue
 		}
-		if m := state.Rollouts(e.View).Member(r, host.ID); m != nil && !m.Failed {
+		if m := e.RolloutMember(r, host.ID); m != nil && !m.Failed {
 			state.Put(e.Tx, &gallery.RolloutMember{Rollout: r.ID, Host: m.Host, Wave: m.Wave, Failed: true})
 			r.Waves[m.Wave].Failed++
 			if len(r.Failures) < gallery.MaxRolloutFailures {
@@ -243,7 +243,7 @@ func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error
 	e.AddNote(fmt.Sprintf("rollout of %s resumed", r.Version))
 
 	if r.Cause == gallery.RolloutByFailures {
-		apply.Rewrite(e.Tx, state.Rollouts(e.View).Members(r), func(m *gallery.RolloutMember) (changed bool) {
+		apply.Rewrite(e.Tx, e.RolloutMembers(r), func(m *gallery.RolloutMember) (changed bool) {
 			changed = m.Failed
 			m.Failed = false
 			r.Waves[m.Wave].Failed = 0
@@ -300,9 +300,8 @@ func withAbort(r *gallery.Rollout) []gallery.Version {
 // recordOutcome updates the RolloutOutcome of a version when its rollout stops or completes. If the rollout has ended
 // for good, it also sets r.InNoWave to the number of the channel's hosts that were in no wave.
 func recordOutcome(tx *state.Tx, r *gallery.Rollout) {
-	rollouts := state.Rollouts(tx.View)
-	outcome := rollouts.Outcome(gallery.VersionRef{ImageRef: r.Image, Version: r.Version})
-	outcome.Passed = rollouts.Passed(outcome.Version)
+	outcome := tx.RolloutOutcome(gallery.VersionRef{ImageRef: r.Image, Version: r.Version})
+	outcome.Passed = tx.HostsPassed(outcome.Version)
 	if r.Cause.IsFailure() {
 		outcome.FailedOn = r.Channel
 	} else if r.State == gallery.RolloutCompleted && outcome.FailedOn == r.Channel {
@@ -313,7 +312,7 @@ func recordOutcome(tx *state.Tx, r *gallery.Rollout) {
 	}
 	state.Put(tx, &outcome)
 	if !r.Active() {
-		hosts, pinned := rollouts.Hosts(r)
+		hosts, pinned := tx.RolloutHosts(r)
 		r.InNoWave = pinned + len(slices.DeleteFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil }))
 	}
 }
@@ -329,7 +328,7 @@ func putRollout(tx *state.Tx, r *gallery.Rollout) {
 }
 
 func dropMembers(tx *state.Tx, r *gallery.Rollout) {
-	for _, m := range state.Rollouts(tx.View).Members(r) {
+	for _, m := range tx.RolloutMembers(r) {
 		state.Delete(tx, m)
 	}
 }
@@ -345,7 +344,7 @@ func abortRollout(e *apply.Entry, by author, r *gallery.Rollout, cause gallery.R
 
 // DropFromRollouts runs after a version was deleted or purged. Its abort and outcome stay while it can be restored.
 func DropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
-	for _, r := range state.Rollouts(tx.View).OfImage(ref.ImageRef) {
+	for _, r := range tx.RolloutsOfImage(ref.ImageRef) {
 		if r.Active() && r.Version == ref.Version {
 			stopRollout(tx, author{}, *r, gallery.RolloutAborted, gallery.RolloutByDeletion)
 		}
@@ -360,7 +359,7 @@ func DropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
 
 // forgetAbort lets gallery files declare a version again.
 func forgetAbort(tx *state.Tx, image gallery.ImageRef, channel gallery.ChannelName, number gallery.Version) {
-	if old := state.Rollouts(tx.View).Of(image, channel); old != nil && slices.Contains(old.Aborted, number) {
+	if old := tx.Rollout(image, channel); old != nil && slices.Contains(old.Aborted, number) {
 		r := *old
 		r.Aborted = without(r.Aborted, number)
 		state.Put(tx, &r)
@@ -369,7 +368,7 @@ func forgetAbort(tx *state.Tx, image gallery.ImageRef, channel gallery.ChannelNa
 
 // PauseRollouts runs in a recovery. The recovered state may lack failures, an abort or a revocation.
 func PauseRollouts(tx *state.Tx) {
-	for _, r := range state.Rollouts(tx.View).All() {
+	for _, r := range tx.Rollouts() {
 		if r.State == gallery.RolloutRunning {
 			stopRollout(tx, author{}, *r, gallery.RolloutPaused, gallery.RolloutByRecovery)
 		}

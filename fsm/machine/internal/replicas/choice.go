@@ -29,7 +29,7 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 
 	var related gallery.StoreID
 	if len(candidates) > 1 && apply.Knows(view, feature.Spreading) && !outOfSpace(view, view.Replica(k)) {
-		related = state.RelatedStore(view, k.Final())
+		related = view.RelatedStore(k.Final())
 	}
 	describe := func(s *gallery.Store) storeorder.Facts {
 		facts := storeorder.Facts{

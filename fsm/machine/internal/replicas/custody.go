@@ -65,7 +65,7 @@ func RequestReadBacks(tx *state.Tx, region gallery.RegionName) {
 // keepCopy records a repository's data of a disk as a kept copy, which garbage collection leaves in place (see
 // gallery.Tombstone.Kept). It does nothing if the state already has a replica or a kept copy of the disk there.
 func keepCopy(tx *state.Tx, k gallery.RepositoryKey, d *gallery.Disk, table digest.Digest) (added bool) {
-	if state.Custody(tx.View).Holds(k, d.ID) {
+	if tx.RepositoryHolds(k, d.ID) {
 		return false
 	}
 	state.Put(tx, &gallery.Tombstone{
@@ -86,7 +86,7 @@ func keepCopy(tx *state.Tx, k gallery.RepositoryKey, d *gallery.Disk, table dige
 // twin can read from it.
 func keepForTwin(tx *state.Tx, deleted *gallery.Disk) {
 	var heir *gallery.Disk
-	for twin := range state.Custody(tx.View).WithContent(deleted.Domain, deleted.Root) {
+	for twin := range tx.DisksWithContent(deleted.Domain, deleted.Root) {
 		if tx.Referred(twin.ID) {
 			heir = twin
 			break
@@ -95,7 +95,7 @@ func keepForTwin(tx *state.Tx, deleted *gallery.Disk) {
 	if heir == nil {
 		return
 	}
-	for _, t := range state.Custody(tx.View).KeptOfDisk(deleted.ID) {
+	for _, t := range tx.KeptCopiesOfDisk(deleted.ID) {
 		if !t.Root.IsZero() {
 			keepCopy(tx, t.Repository, heir, t.Table)
 		}
@@ -104,7 +104,7 @@ func keepForTwin(tx *state.Tx, deleted *gallery.Disk) {
 
 // releaseCopies leaves to garbage collection the copies of a disk that were kept up to a log index.
 func releaseCopies(tx *state.Tx, disk gallery.DiskID, upTo uint64) {
-	for _, t := range state.Custody(tx.View).KeptOfDisk(disk) {
+	for _, t := range tx.KeptCopiesOfDisk(disk) {
 		if t.Index > upTo {
 			continue
 		}
@@ -135,7 +135,7 @@ func KeepRemovedCopies(tx *state.Tx) {
 
 // CheckNothingKept returns ErrInUse if a store has copies that wait for a read-back.
 func CheckNothingKept(view *state.View, s *gallery.Store) error {
-	kept := state.Custody(view).KeptInStore(s.ID)
+	kept := view.KeptCopiesInStore(s.ID)
 	if len(kept) == 0 {
 		return nil
 	}
@@ -149,7 +149,7 @@ func RecordLease(tx *state.Tx, k gallery.RepositoryKey, collection bool) {
 	if !apply.Knows(tx.View, feature.LeaseHistory) {
 		return
 	}
-	row := *state.Custody(tx.View).Leases(k)
+	row := *tx.LeaseHistory(k)
 	if len(row.Leases) >= gallery.MaxLeaseHistory {
 		row.Since = row.Leases[0].Epoch
 		row.Leases = row.Leases[1:]

@@ -21,7 +21,7 @@ func replicaClaim(e *apply.Entry, c *command.ReplicaClaim) (*command.ReplicaGran
 	}
 
 	name := c.Replica.String()
-	switch pause := state.PauseOf(e.View, r); {
+	switch pause := e.PauseOf(r); {
 	case r.Whole():
 		return nil, apply.Fail(gallery.ErrConflict, name, "it is %s", r.State)
 	case pause != nil:

@@ -191,13 +191,13 @@ func repositoryRemove(e *apply.Entry, c *command.RepositoryRemove) (*apply.None,
 	}
 	tombstones := e.Tombstones(c.Repository)
 	afterListing := func(t *gallery.Tombstone) bool { return t.Index > c.Claim }
-	if !state.RepositoryUnused(e.View, c.Repository) || slices.ContainsFunc(tombstones, afterListing) {
+	if !e.RepositoryUnused(c.Repository) || slices.ContainsFunc(tombstones, afterListing) {
 		return nil, apply.Fail(gallery.ErrInUse, repositoryName(c.Repository), "the repository may still hold or receive data")
 	}
 	for _, t := range tombstones {
 		state.Delete(e.Tx, t)
 	}
-	state.Delete(e.Tx, state.Custody(e.View).Leases(c.Repository))
+	state.Delete(e.Tx, e.LeaseHistory(c.Repository))
 	state.Delete(e.Tx, row)
 	return nil, nil
 }

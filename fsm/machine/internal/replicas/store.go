@@ -193,7 +193,7 @@ func DropStore(tx *state.Tx, s *gallery.Store) {
 	}
 	if apply.Knows(tx.View, feature.RepositoryRemoval) {
 		for _, k := range tx.RepositoryKeys(s.ID) {
-			state.Delete(tx, state.Custody(tx.View).Leases(k))
+			state.Delete(tx, tx.LeaseHistory(k))
 		}
 	}
 	for _, r := range tx.RepositoriesOfStore(s.ID) {

@@ -13,8 +13,8 @@ func keepUnverifiableCopies(tx *state.Tx, k gallery.RepositoryKey) {
 	if !apply.Knows(tx.View, feature.SweepReadBacks) {
 		return
 	}
-	for _, t := range state.Custody(tx.View).Released(k) {
-		if state.Custody(tx.View).Witness(t.Disk) == nil {
+	for _, t := range tx.ReleasedCopies(k) {
+		if tx.ReplicaToReadBack(t.Disk) == nil {
 			keepAgain(tx, t)
 		}
 	}
@@ -31,7 +31,7 @@ func keepAgain(tx *state.Tx, t *gallery.Tombstone) {
 
 // requestSweepReadBacks asks for a read-back of each disk whose released copy a repository's sweep would delete.
 func requestSweepReadBacks(tx *state.Tx, repository *gallery.Repository) {
-	for _, t := range state.Custody(tx.View).Released(repository.Key) {
+	for _, t := range tx.ReleasedCopies(repository.Key) {
 		disk := *tx.Disk(t.Disk)
 		disk.ReadBackAfter = tx.Index()
 		state.Put(tx, &disk)
@@ -49,8 +49,8 @@ func checkSweepReadBacks(view *state.View, k gallery.RepositoryKey) error {
 	if !apply.Knows(view, feature.SweepReadBacks) {
 		return nil
 	}
-	for _, t := range state.Custody(view).Released(k) {
-		if view.Disk(t.Disk).ReadBackAfter != 0 || state.Custody(view).Witness(t.Disk) == nil {
+	for _, t := range view.ReleasedCopies(k) {
+		if view.Disk(t.Disk).ReadBackAfter != 0 || view.ReplicaToReadBack(t.Disk) == nil {
 			return apply.Fail(gallery.ErrUnavailable, repositoryName(k), "no remaining replica of disk %s has been read back yet", t.Disk)
 		}
 	}

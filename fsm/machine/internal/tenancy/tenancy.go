@@ -109,7 +109,7 @@ func subscriptionDelete(e *apply.Entry, c *command.SubscriptionDelete) (*apply.N
 	for _, d := range e.DiagnosticSettings(c.ID.Scope()) {
 		state.Delete(e.Tx, d)
 	}
-	for _, t := range state.HostJoinTokens(e.View, c.ID) {
+	for _, t := range e.HostJoinTokens(c.ID) {
 		state.Delete(e.Tx, t)
 	}
 	hosts.TrimRevokedContents(e.Tx, c.ID, 0)

@@ -277,7 +277,7 @@ func reviveTarget(tx *state.Tx, u *gallery.Upload) {
 	}
 	uploaded := tx.Disk(u.Disk)
 	replica := tx.Replica(gallery.ReplicaKey{Disk: u.Disk, Region: u.Region, Slot: u.Slot})
-	for _, lost := range state.Custody(tx.View).LostDisks(version) {
+	for _, lost := range tx.LostDisks(version) {
 		if lost.Domain == uploaded.Domain && lost.Root == uploaded.Root && lost.Size == uploaded.Size {
 			replicas.ReviveDisk(tx, lost.ID, replica)
 		}

@@ -27,9 +27,9 @@ func probeKey(writer gallery.NodeID, nonce string) string {
 	return "probe-" + string(writer) + "/" + nonce
 }
 
-// takeOver raises the generation in a store's identity object, which locks out the nodes of earlier generations (C8).
+// raiseGeneration raises the generation in a store's identity object, which locks out the nodes of earlier generations (C8).
 // It returns errInUse if this cluster is a restored copy and the original has the store in service.
-func (m *Manager) takeOver(ctx context.Context, name string, s blobstore.Store, want repository.Identity) error {
+func (m *Manager) raiseGeneration(ctx context.Context, name string, s blobstore.Store, want repository.Identity) error {
 	if err := m.refusal(name); err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// maxUnused limits the views that stay open without a lease. Each keeps its repository's lookup table and small segments
+// maxUnused limits the views that stay open without a user. Each keeps its repository's lookup table and small segments
 // in memory, and can be reopened from local files in milliseconds.
 const maxUnused = 16
 
@@ -25,7 +25,7 @@ type shared struct {
 
 func (s *shared) close() { _ = s.view.Close() } // the files are read-only
 
-// serves reports whether the view may be leased for these segments.
+// serves reports whether the view may be used for these segments.
 func (s *shared) serves(segments []gallery.Segment) bool {
 	if len(segments) != len(s.segments) || s.view.Stale() {
 		return false
@@ -33,8 +33,8 @@ func (s *shared) serves(segments []gallery.Segment) bool {
 	return len(segments) == 0 || &segments[0] == &s.segments[0] || slices.Equal(segments, s.segments) // rows are immutable
 }
 
-// Lease is a view of a repository's index that stays open until Release.
-type Lease struct {
+// OpenView is a view of a repository's index that stays open until Release.
+type OpenView struct {
 	// View is for readers. It uses a pack that is known to be damaged only for chunks that no other pack has.
 	*repository.View
 	// Sound is for writers. It hides the chunks that only damaged packs have, so that they are written again. It is
@@ -46,7 +46,7 @@ type Lease struct {
 }
 
 // excludeDamage adjusts View and Sound if packs are damaged or the repository needs reindexing.
-func (l *Lease) excludeDamage(row *gallery.Repository) *Lease {
+func (l *OpenView) excludeDamage(row *gallery.Repository) *OpenView {
 	suspects, partial := row.Suspects()
 	if len(suspects) > 0 {
 		bad := func(p index.Pack) bool { return slices.Contains(suspects, p.ID) }
@@ -58,9 +58,9 @@ func (l *Lease) excludeDamage(row *gallery.Repository) *Lease {
 	return l
 }
 
-// Open leases a view with exactly the live segments of row. Views are shared, so a caller may wait for another one to
+// Open returns a view with exactly the live segments of row. Views are shared, so a caller may wait for another one to
 // finish opening it, until ctx ends.
-func (c *RepositoryCache) Open(ctx context.Context, row *gallery.Repository) (*Lease, error) {
+func (c *RepositoryCache) Open(ctx context.Context, row *gallery.Repository) (*OpenView, error) {
 	r, err := c.repo(row.Key)
 	if err != nil {
 		return nil, err
@@ -86,8 +86,8 @@ func (c *RepositoryCache) Open(ctx context.Context, row *gallery.Repository) (*L
 	return c.lend(r, &shared{view: v, segments: row.Segments, repo: r}).excludeDamage(row), nil
 }
 
-// lend replaces a repository's view with a new one and leases it.
-func (c *RepositoryCache) lend(r *repo, s *shared) *Lease {
+// lend replaces a repository's view with a new one and returns it open.
+func (c *RepositoryCache) lend(r *repo, s *shared) *OpenView {
 	c.mu.Lock()
 	defer c.unlock()
 	if r.view != nil && r.view.users == 0 {
@@ -95,10 +95,10 @@ func (c *RepositoryCache) lend(r *repo, s *shared) *Lease {
 	}
 	r.view = s
 	s.users++
-	return &Lease{s.view, s.view, c, s}
+	return &OpenView{s.view, s.view, c, s}
 }
 
-func (c *RepositoryCache) borrow(r *repo, segments []gallery.Segment) *Lease {
+func (c *RepositoryCache) borrow(r *repo, segments []gallery.Segment) *OpenView {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r.view == nil || !r.view.serves(segments) {
@@ -108,11 +108,11 @@ func (c *RepositoryCache) borrow(r *repo, segments []gallery.Segment) *Lease {
 		c.unused = without(c.unused, r)
 	}
 	r.view.users++
-	return &Lease{r.view.view, r.view.view, c, r.view}
+	return &OpenView{r.view.view, r.view.view, c, r.view}
 }
 
 // Release ends the lease. Call it once.
-func (l *Lease) Release() {
+func (l *OpenView) Release() {
 	c := l.c
 	s := l.s
 	c.mu.Lock()

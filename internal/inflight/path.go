@@ -30,9 +30,9 @@ type CPU interface {
 	Watch() (idle func() float64)
 }
 
-// Link measures one direction of a network path, and sizes the window of the transfers that use it. It is safe for
-// concurrent use. The zero value has the default Options, and a nil Link always stays at the floor.
-type Link struct {
+// Path measures one direction of a network path, and sizes the window of the transfers that use it. It is safe for
+// concurrent use. The zero value has the default Options, and a nil Path always stays at the floor.
+type Path struct {
 	mu       sync.Mutex
 	cpu      CPU
 	open     int // requests
@@ -42,14 +42,14 @@ type Link struct {
 	latency  latency
 }
 
-// NewLink returns a link that has measured nothing.
-func NewLink(o Options) *Link {
-	return &Link{cpu: o.CPU, control: controller{floor: float64(o.Floor), ceiling: float64(o.Ceiling)}}
+// NewPath returns a path that has measured nothing.
+func NewPath(o Options) *Path {
+	return &Path{cpu: o.CPU, control: controller{floor: float64(o.Floor), ceiling: float64(o.Ceiling)}}
 }
 
 // Requests returns the window of a transfer whose own floor is near. It is below near only while the server refuses
 // requests or is very slow.
-func (l *Link) Requests(near int) int {
+func (l *Path) Requests(near int) int {
 	if l == nil {
 		return near
 	}
@@ -58,13 +58,13 @@ func (l *Link) Requests(near int) int {
 	return l.requests(near)
 }
 
-func (l *Link) requests(near int) int {
+func (l *Path) requests(near int) int {
 	return min(l.control.window(near), l.overload.limit(max(near, Max)))
 }
 
 // Allowed is Requests for small requests that are started all at once. It does not wait for measurements, and allows
 // 4 times as many to a distant server.
-func (l *Link) Allowed(near int) int {
+func (l *Path) Allowed(near int) int {
 	if l.Distant() {
 		near = min(Max, 4*near)
 	}
@@ -73,7 +73,7 @@ func (l *Link) Allowed(near int) int {
 
 // Admits reports whether a transfer that has own requests in flight may start another. Each transfer has its floor, and
 // they share the rest of the window.
-func (l *Link) Admits(near, own int) bool {
+func (l *Path) Admits(near, own int) bool {
 	if l == nil {
 		return own < near
 	}
@@ -84,14 +84,14 @@ func (l *Link) Admits(near, own int) bool {
 }
 
 // Limit returns how many requests of all transfers the server is expected to accept, up to most.
-func (l *Link) Limit(most int) int {
+func (l *Path) Limit(most int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.overload.limit(most)
 }
 
 // RequestBytes returns a size for an upload, up to most, that will not run into a proxy's timeout.
-func (l *Link) RequestBytes(most int) int {
+func (l *Path) RequestBytes(most int) int {
 	if l == nil {
 		return most
 	}
@@ -106,7 +106,7 @@ func (l *Link) RequestBytes(most int) int {
 
 // Request measures one request. Its methods are safe for concurrent use, and those of a nil Request do nothing.
 type Request struct {
-	link *Link
+	link *Path
 
 	// The link's mutex guards these fields.
 	began     time.Time
@@ -118,7 +118,7 @@ type Request struct {
 }
 
 // Begin starts to measure a request. The caller must end it.
-func (l *Link) Begin() *Request {
+func (l *Path) Begin() *Request {
 	if l == nil {
 		return nil
 	}
