@@ -101,6 +101,7 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })
 		g.Go(func() error { return n.rotator().Run(ctx) })
 		g.Go(func() error { return n.deliverActivity(ctx) })
+		g.Go(func() error { return n.announceProblems(ctx) })
 		g.Go(func() error { return deployments.Run(ctx) })
 		g.Go(func() error { return mirrorImports.Run(ctx) })
 		g.Go(func() error { return n.fleet.Lead(ctx) })

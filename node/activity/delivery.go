@@ -29,6 +29,9 @@ const (
 	maxDeliveryDelay = time.Minute
 	deliveryTimeout  = 30 * time.Second
 	deliveryBatch    = 200 // events
+	// maxSkipped is how many events an export passes over before their position is worth a Raft entry. The next leader
+	// reads them again.
+	maxSkipped = 16 * gallery.EventsPerSegment
 )
 
 // Sender delivers events to the destination of a setting. Destinations implements it.
@@ -56,12 +59,13 @@ func (d *Delivery) Run(ctx context.Context) error {
 
 // follow delivers until the setting is replaced or deleted.
 func (d *Delivery) follow(ctx context.Context, setting *gallery.DiagnosticSetting) {
+	var skipped uint64
 	for delay := time.Duration(0); backoff.Sleep(ctx, delay) == nil; {
 		s := d.Log.State.View().DiagnosticSetting(setting.Scope, setting.Name)
 		if s == nil || s.ETag != setting.ETag {
 			return
 		}
-		more, err := d.deliverBatch(ctx, s)
+		more, err := d.deliverBatch(ctx, s, &skipped)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -82,22 +86,25 @@ func (d *Delivery) follow(ctx context.Context, setting *gallery.DiagnosticSettin
 	}
 }
 
-func (d *Delivery) deliverBatch(ctx context.Context, s *gallery.DiagnosticSetting) (more bool, err error) {
+// deliverBatch sends the next events. *skipped is an uncommitted position up to which no event is left to send.
+func (d *Delivery) deliverBatch(ctx context.Context, s *gallery.DiagnosticSetting, skipped *uint64) (more bool, err error) {
 	limited, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	page, err := d.Log.Query(limited, v1.ActivityQuery{OldestFirst: true, Cursor: s.Delivered, Limit: deliveryBatch}, []string{s.Scope})
+	query := v1.ActivityQuery{OldestFirst: true, Cursor: max(s.Delivered, *skipped), Limit: deliveryBatch}
+	page, err := d.Log.Query(limited, query, []string{s.Scope})
 	if err != nil {
 		return false, err
 	}
-	if len(page.Value) == 0 && page.Head-s.Delivered < deliveryBatch && s.FailingSince.IsZero() {
-		return false, nil // skipping a few events of other scopes is not worth a Raft entry
-	}
+	end := cmp.Or(page.Next, page.Head)
 	events := slices.DeleteFunc(page.Value, func(e gallery.Event) bool { return !slices.Contains(s.Categories, e.Category) })
 	if len(events) > 0 {
 		err = d.Destinations.Send(limited, s, events)
+	} else if end-s.Delivered < maxSkipped && s.FailingSince.IsZero() {
+		*skipped = end
+		return page.Next != 0, nil
 	}
 	if err == nil {
-		return page.Next != 0, d.commit(ctx, s, cmp.Or(page.Next, page.Head))
+		return page.Next != 0, d.commit(ctx, s, end)
 	}
 	// Without this, a slow or rate-limited receiver would get the same first events forever.
 	if stopped, ok := errors.AsType[*destination.Interrupted](err); ok && stopped.Delivered > 0 {

@@ -30,12 +30,8 @@ func (l *Log) Query(ctx context.Context, q v1.ActivityQuery, visible []string) (
 		if err := ctx.Err(); err != nil {
 			return v1.ActivityPage{}, err
 		}
-		if s.scanFile(l.Archive.path(segment), segment) != nil {
-			_, events, err := l.load(ctx, segment)
-			if err != nil {
-				return v1.ActivityPage{}, err
-			}
-			s.scanEvents(events)
+		if err := l.scanSegment(ctx, s, segment); err != nil {
+			return v1.ActivityPage{}, err
 		}
 	}
 	if q.OldestFirst {
@@ -47,6 +43,18 @@ func (l *Log) Query(ctx context.Context, q v1.ActivityQuery, visible []string) (
 		page.Next = s.Cursor
 	}
 	return page, nil
+}
+
+// scanSegment continues a search in a segment. It fetches the file from another node if this node's is unreadable.
+func (l *Log) scanSegment(ctx context.Context, s *search, segment *gallery.ActivitySegment) error {
+	if s.scanFile(l.Archive.path(segment), segment) == nil {
+		return nil
+	}
+	_, events, err := l.load(ctx, segment)
+	if err == nil {
+		s.scanEvents(events)
+	}
+	return err
 }
 
 func ordered[T any](items []T, forward bool) iter.Seq2[int, T] {

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"loggia/gallery"
 	"loggia/internal/outgoing"
+	"loggia/internal/textinput"
 )
 
 // Activity configures the export of the activity log. Give all voters the same values: the leader uses them.
@@ -22,16 +24,67 @@ type ActivityDestination struct {
 	Subscriptions []string `yaml:"subscriptions"`
 	File          string   `yaml:"file"`    // absolute path of a JSON Lines file on the leader
 	S3            *S3      `yaml:"s3"`      // bucket and prefix for JSON Lines objects
-	Webhook       *Webhook `yaml:"webhook"` // receiver of CloudEvents
+	Webhook       *Webhook `yaml:"webhook"` // receiver of CloudEvents or chat messages
 }
 
-// Webhook is an HTTP endpoint that accepts CloudEvents.
+// Webhook is an HTTP endpoint that accepts CloudEvents or chat messages.
 type Webhook struct {
 	URL       string `yaml:"url"`        // http:// or https:// URL
+	URLFile   string `yaml:"url_file"`   // file with the URL, instead of url; read for each delivery
 	TokenFile string `yaml:"token_file"` // file with a bearer token
 	CAFile    string `yaml:"ca_file"`    // PEM certificates to trust instead of the system's
-	Mode      string `yaml:"mode"`       // batched (default), or structured for one event in each request
-	Proxy     string `yaml:"proxy"`      // proxy for the webhook: http://[user:password@]host:port; default none
+	// CloudEvents: batched (default), or structured for one in each request. Chat messages: text, or teams.
+	Mode  string `yaml:"mode"`
+	Proxy string `yaml:"proxy"` // proxy for the webhook: http://[user:password@]host:port; default none
+}
+
+// The modes of a webhook.
+const (
+	WebhookBatched    = "batched"
+	WebhookStructured = "structured"
+	WebhookText       = "text"
+	WebhookTeams      = "teams"
+)
+
+// ReadURL returns the URL from url or url_file. Its errors start with the key and omit the URL, which can be a secret.
+func (w *Webhook) ReadURL() (string, error) {
+	text, rule := w.URL, "url: must be"
+	if w.URLFile != "" {
+		content, err := textinput.ReadFile(w.URLFile)
+		if err != nil {
+			return "", fmt.Errorf("url_file: %w", err)
+		}
+		text, rule = strings.TrimSpace(string(content)), "url_file: "+w.URLFile+" must contain only"
+	}
+	if !isWebhookURL(text) {
+		return "", fmt.Errorf("%s %s", rule, webhookURLRule)
+	}
+	return text, nil
+}
+
+const webhookURLRule = "an http:// or https:// URL without user and password"
+
+func isWebhookURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && u.User == nil
+}
+
+// validate does not read url_file, so that a missing file stops only the export and not the node.
+func (w *Webhook) validate(field string, bad func(string, string, ...any)) {
+	switch {
+	case (w.URL == "") == (w.URLFile == ""):
+		bad(field, "must have exactly one of url and url_file")
+	case w.URL != "" && !isWebhookURL(w.URL):
+		bad(field+".url", "must be "+webhookURLRule)
+	case w.URLFile != "" && !filepath.IsAbs(w.URLFile): // not quoted, since it may be the URL itself
+		bad(field+".url_file", "must be the absolute path of a file that contains the URL")
+	}
+	if !slices.Contains([]string{"", WebhookBatched, WebhookStructured, WebhookText, WebhookTeams}, w.Mode) {
+		bad(field+".mode", "%.64q: must be batched, structured, text or teams", w.Mode)
+	}
+	if _, err := outgoing.ParseProxy(w.Proxy, nil); err != nil {
+		bad(field, "%v", err)
+	}
 }
 
 func (a *Activity) validate(bad func(string, string, ...any)) {
@@ -59,16 +112,7 @@ func (a *Activity) validate(bad func(string, string, ...any)) {
 			}
 			d.S3.validateEncryption(field+".s3", bad)
 		case d.File == "" && d.S3 == nil && d.Webhook != nil:
-			u, err := url.Parse(d.Webhook.URL)
-			if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil {
-				bad(field+".webhook.url", "must be an http:// or https:// URL without user and password")
-			}
-			if mode := d.Webhook.Mode; mode != "" && mode != "batched" && mode != "structured" {
-				bad(field+".webhook.mode", "%.64q: must be batched or structured", mode)
-			}
-			if _, err := outgoing.ParseProxy(d.Webhook.Proxy, nil); err != nil {
-				bad(field+".webhook", "%v", err)
-			}
+			d.Webhook.validate(field+".webhook", bad)
 		default:
 			bad(field, "must have exactly one of file, s3 and webhook")
 		}

@@ -45,6 +45,9 @@ func TestSectionsAreValidated(t *testing.T) {
 		destinations("{name: a, file: relative}"):                                                  "[0].file",
 		destinations("{name: a, s3: {bucket: b}}"):                                                 "[0].s3",
 		destinations("{name: a, webhook: {url: 'https://u:p@h.test'}}"):                            "[0].webhook.url",
+		destinations("{name: a, webhook: {url: 'https://h.test', url_file: /u}}"):                  "exactly one of url and url_file",
+		destinations("{name: a, webhook: {mode: text}}"):                                           "exactly one of url and url_file",
+		destinations("{name: a, webhook: {url_file: 'https://h.test'}}"):                           "[0].webhook.url_file",
 		destinations("{name: a, webhook: {url: 'https://h.test', mode: binary}}"):                  "[0].webhook.mode",
 		destinations("{name: a, file: /a, webhook: {url: 'https://h.test'}}"):                      "exactly one",
 	} {

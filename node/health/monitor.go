@@ -60,6 +60,7 @@ type Options struct {
 type Monitor struct {
 	o                       Options
 	local, members, cluster history
+	alerts                  *Alerts
 
 	mu      sync.Mutex
 	reports map[gallery.NodeID]report
@@ -74,6 +75,7 @@ type report struct {
 func New(o Options) *Monitor {
 	return &Monitor{
 		o:       o,
+		alerts:  newAlerts(),
 		reports: map[gallery.NodeID]report{},
 		local:   history{sources: o.Local, log: o.Log},
 		members: history{sources: []Source{o.Members}, log: o.Log},
@@ -93,11 +95,39 @@ func (m *Monitor) Run(ctx context.Context) error {
 		m.members.refresh()
 		if began := time.Now(); !began.Before(nextScan) && m.o.Reads.CaughtUp() {
 			m.cluster.refresh()
+			m.alerts.observe(m.lastScan(), time.Now())
 			// A scan also takes long if the process was paused, which must not postpone the next one much.
 			nextScan = began.Add(min(max(scanInterval, scanShare*time.Since(began)), 3*scanInterval))
 		}
 	}
 	return nil
+}
+
+// Alerts returns what decides on the alerts about this monitor's problems.
+func (m *Monitor) Alerts() *Alerts { return m.alerts }
+
+// lastScan returns the results of the last checks, before any summary.
+func (m *Monitor) lastScan() scan {
+	own := m.local.latest()
+	s := scan{
+		problems:  m.merge(own, m.members.latest(), m.cluster.latest()),
+		reporters: map[string]gallery.NodeID{},
+		reaches:   map[gallery.NodeID]bool{},
+	}
+	for _, id := range m.o.Roster.NodesIn("") {
+		s.reaches[id] = id == m.o.Self || m.o.Roster.Reaches(id)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id, r := range m.reports {
+		for _, p := range r.problems {
+			s.reporters[p.ID] = id
+		}
+	}
+	for _, p := range own {
+		s.reporters[p.ID] = m.o.Self
+	}
+	return s
 }
 
 func (m *Monitor) send(ctx context.Context, own []v1.Problem) {

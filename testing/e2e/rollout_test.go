@@ -52,6 +52,7 @@ func TestRolloutCommands(t *testing.T) {
 	c.says(t, begin+" --wait", 6, "halted in wave 1", "canary: check of version 2.0.0: verdict")
 	c.says(t, "wait g/i/stable --hosts --max-failed 5", 6, "halted")
 	c.says(t, "rollout list", 0, "halted", "1 of 2")
+	c.says(t, "activity g/i --category Alert --status Failed --wide", 0, "2.0.0 halted (failures); failed hosts: 1, first: canary")
 	c.says(t, "ls", 0, "rollout", "its rollout failed on stable")
 	c.says(t, "version list g/i", 0, "(rollout failed)")
 	c.says(t, "rollout promote g/i/stable --all", 5, "it is halted")

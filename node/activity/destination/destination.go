@@ -1,4 +1,4 @@
-// Package destination writes activity events to files, S3 buckets and CloudEvents webhooks.
+// Package destination writes activity events to files, S3 buckets, CloudEvents webhooks and chats.
 package destination
 
 import (

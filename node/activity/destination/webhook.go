@@ -2,6 +2,7 @@ package destination
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -31,6 +32,22 @@ type cloudEvent struct {
 	Data        gallery.Event `json:"data"`
 }
 
+func cloudEvents(cluster gallery.ClusterID, events []gallery.Event) (all []cloudEvent) {
+	for _, e := range events {
+		all = append(all, cloudEvent{
+			SpecVersion: "1.0",
+			ID:          e.Hash.String(),
+			Source:      "urn:uuid:" + string(cluster),
+			Type:        "loggia.activity." + e.Category,
+			Subject:     e.Resource,
+			Time:        e.Time,
+			ContentType: "application/json",
+			Data:        e,
+		})
+	}
+	return all
+}
+
 // maxRetryAfter bounds the pause that a receiver can request.
 const maxRetryAfter = time.Hour
 
@@ -46,34 +63,20 @@ type Interrupted struct {
 func (e *Interrupted) Error() string { return e.Err.Error() }
 func (e *Interrupted) Unwrap() error { return e.Err }
 
-// post sends the events in order, in the batched or the structured content mode. It halves a batch that is too large.
+// post sends the events in order, in the webhook's mode. It halves a batch that is too large.
 func post(ctx context.Context, hook *config.Webhook, cluster gallery.ClusterID, events []gallery.Event) error {
-	r, err := newReceiver(hook)
+	r, err := newReceiver(hook, cluster)
 	if err != nil {
 		return err
 	}
 	defer r.transport.CloseIdleConnections()
 
-	var all []cloudEvent
-	for _, e := range events {
-		all = append(all, cloudEvent{
-			SpecVersion: "1.0",
-			ID:          e.Hash.String(),
-			Source:      "urn:uuid:" + string(cluster),
-			Type:        "loggia.activity." + e.Category,
-			Subject:     e.Resource,
-			Time:        e.Time,
-			ContentType: "application/json",
-			Data:        e,
-		})
-	}
-
-	size := len(all)
-	if r.structured {
+	size := len(events)
+	if r.mode == config.WebhookStructured {
 		size = 1
 	}
-	for delivered := 0; delivered < len(all); {
-		batch := all[delivered:min(delivered+size, len(all))]
+	for delivered := 0; delivered < len(events); {
+		batch := events[delivered:min(delivered+size, len(events))]
 		switch retryAfter, err := r.send(ctx, batch); {
 		case err == nil:
 			delivered += len(batch)
@@ -86,22 +89,28 @@ func post(ctx context.Context, hook *config.Webhook, cluster gallery.ClusterID, 
 	return nil
 }
 
-// receiver is a webhook with its token and CA files loaded.
+// receiver is a webhook with its URL, token and CA files loaded.
 type receiver struct {
 	url, token string
-	structured bool
+	mode       string
+	cluster    gallery.ClusterID
 	transport  *http.Transport
 }
 
-func newReceiver(hook *config.Webhook) (*receiver, error) {
+func newReceiver(hook *config.Webhook, cluster gallery.ClusterID) (*receiver, error) {
+	url, err := hook.ReadURL()
+	if err != nil {
+		return nil, fmt.Errorf("webhook.%w", err)
+	}
 	proxy, err := outgoing.ParseProxy(hook.Proxy, nil)
 	if err != nil {
 		return nil, fmt.Errorf("webhook.%w", err)
 	}
 	r := &receiver{
-		url:        hook.URL,
-		structured: hook.Mode == "structured",
-		transport:  httpclient.Pooled(httpclient.Options{Proxy: proxy, TLS: &tls.Config{MinVersion: tls.VersionTLS12}}),
+		url:       url,
+		mode:      cmp.Or(hook.Mode, config.WebhookBatched),
+		cluster:   cluster,
+		transport: httpclient.Pooled(httpclient.Options{Proxy: proxy, TLS: &tls.Config{MinVersion: tls.VersionTLS12}}),
 	}
 	if hook.TokenFile != "" {
 		token, err := textinput.ReadFile(hook.TokenFile)
@@ -123,15 +132,27 @@ func newReceiver(hook *config.Webhook) (*receiver, error) {
 	return r, nil
 }
 
-// send makes one request. In the structured mode, batch has one event.
-func (r *receiver) send(ctx context.Context, batch []cloudEvent) (retryAfter time.Duration, err error) {
-	content := any(batch)
-	mediaType := "application/cloudevents-batch+json"
-	if r.structured {
-		content = batch[0]
+// encode returns the body of one request. In the structured mode, batch has one event.
+func (r *receiver) encode(batch []gallery.Event) (body []byte, mediaType string, err error) {
+	mediaType = "application/json"
+	switch r.mode {
+	case config.WebhookText:
+		body, err = json.Marshal(newTextMessage(batch))
+	case config.WebhookTeams:
+		body, err = json.Marshal(newTeamsMessage(batch))
+	case config.WebhookStructured:
 		mediaType = "application/cloudevents+json"
+		body, err = json.Marshal(cloudEvents(r.cluster, batch)[0])
+	default:
+		mediaType = "application/cloudevents-batch+json"
+		body, err = json.Marshal(cloudEvents(r.cluster, batch))
 	}
-	body, err := json.Marshal(content)
+	return body, mediaType, err
+}
+
+// send makes one request.
+func (r *receiver) send(ctx context.Context, batch []gallery.Event) (retryAfter time.Duration, err error) {
+	body, mediaType, err := r.encode(batch)
 	if err != nil {
 		return 0, err
 	}
@@ -156,8 +177,9 @@ func (r *receiver) send(ctx context.Context, batch []cloudEvent) (retryAfter tim
 		return 0, nil
 	case status == http.StatusRequestEntityTooLarge:
 		err = errTooLarge
-	case !r.structured && (status == http.StatusBadRequest || status == http.StatusUnsupportedMediaType):
-		err = fmt.Errorf("the webhook responded with status %d; if it does not accept batches, set webhook.mode to structured", status)
+	case r.mode == config.WebhookBatched && (status == http.StatusBadRequest || status == http.StatusUnsupportedMediaType):
+		err = fmt.Errorf("the webhook responded with status %d; if it does not accept batches, set webhook.mode to structured, "+
+			"or for a chat to text or teams", status)
 	default:
 		err = fmt.Errorf("the webhook responded with status %d", status)
 	}

@@ -111,6 +111,7 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 		Wanted:   r.Wanted,
 		Priority: r.Priority,
 		Paused:   r.Paused,
+		Alerted:  r.Alerted,
 	}
 	if r.Reason == gallery.ReasonNoSource {
 		row.State = r.State
