@@ -155,8 +155,8 @@ func TestConcurrentReadersShareASmallCache(t *testing.T) {
 	}
 	off := int64(1)
 	for i, want := range []int64{mib - 1, 2 * mib, 5 * mib / 2, mib / 2} {
-		if length, hole := disks[0].Extent(off, 6*mib-off); length != want || hole != (i%2 == 1) {
-			t.Errorf("extent at %d: %d bytes, hole %v", off, length, hole)
+		if length, hole, err := disks[0].BlockStatus(t.Context(), off, 6*mib-off); err != nil || length != want || hole != (i%2 == 1) {
+			t.Errorf("extent at %d: %d bytes, hole %v, %v", off, length, hole, err)
 		}
 		off += want
 	}

@@ -175,8 +175,8 @@ func TestFirstReadNeedsOneLeaf(t *testing.T) {
 		}
 		m.check(t, d, spans/2*mib, 512)
 		m.check(t, d, spans/2*mib+block, 512)
-		if length, hole := d.Extent(0, spans*mib); length != spans*mib || hole {
-			t.Errorf("block status: %d bytes, hole %v", length, hole)
+		if length, hole, err := d.BlockStatus(t.Context(), 0, spans*mib); err != nil || length != spans*mib || hole {
+			t.Errorf("block status: %d bytes, hole %v, %v", length, hole, err)
 		}
 		if m.wantCounts(t, 2, 1); m.sent.Load() > 1000+40*spans {
 			t.Errorf("%d spans cost %d bytes of manifest", spans, m.sent.Load())
@@ -298,9 +298,6 @@ func TestBadLeavesNeverYieldWrongBytes(t *testing.T) {
 		}
 		if _, _, err := d.BlockStatus(t.Context(), block, block); !errors.Is(err, want) {
 			t.Errorf("block status: got %v, want %v", err, want)
-		}
-		if _, hole := d.Extent(0, block); hole {
-			t.Error("an unknown extent is a hole")
 		}
 		if _, err := Open(t.Context(), m, Options{Root: m.root.ID(), CacheDir: t.TempDir()}); !errors.Is(err, want) {
 			t.Errorf("open: got %v, want %v", err, want)

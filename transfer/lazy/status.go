@@ -2,15 +2,6 @@ package lazy
 
 import "context"
 
-// Extent is like BlockStatus, but reports data if the manifest cannot be read. A read then returns the error.
-func (d *Disk) Extent(off, limit int64) (length int64, hole bool) {
-	length, hole, err := d.BlockStatus(d.ctx, off, limit)
-	if err != nil {
-		return limit, false
-	}
-	return length, hole
-}
-
 // BlockStatus returns the length, at most limit, of the hole or data that starts at off. It needs only the leaves of
 // spans that have both.
 func (d *Disk) BlockStatus(ctx context.Context, off, limit int64) (length int64, hole bool, _ error) {
