@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"encoding/binary"
+	"io"
 	"net"
 	"testing"
 
@@ -31,7 +32,8 @@ func TestStartBesideMessagesOfThePreviousProcess(t *testing.T) {
 		for i := range uint32(packets) {
 			transport.packets <- alivePacket(10 * (packets - i)) // memberlist handles the last one first
 		}
-		g, err := Start(Options{Node: "n", Bind: "127.0.0.1:1", Advertise: "127.0.0.1:1", Transport: transport})
+		g, err := Start(Options{Node: "n", Bind: "127.0.0.1:1", Advertise: "127.0.0.1:1", Transport: transport,
+			Output: io.Discard, OnFatal: func(err error) { t.Error(err) }})
 		if err != nil {
 			t.Fatal(err)
 		}

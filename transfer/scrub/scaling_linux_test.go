@@ -23,7 +23,7 @@ func TestScrubIsLinear(t *testing.T) {
 		before := store.Calls(faults.Any)
 		defer func() { requests = append(requests, int64(store.Calls(faults.Any)-before)) }()
 		return fileio.Count(t, func() {
-			found, progress, err := g.part(&scrub.Part{To: scrub.End})
+			found, progress, err := g.part(&scrub.Part{To: scrub.End, Reached: func(uint64) error { return nil }})
 			if err != nil || len(found) > 0 || 4*progress.ReadPacks != 3*progress.PacksTotal {
 				t.Errorf("%v, found %+v, %+v", err, found, progress)
 			}
