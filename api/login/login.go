@@ -217,11 +217,21 @@ func (s *Session) Device(ctx context.Context, show func(Prompt)) (string, error)
 	verifier := oauth2.GenerateVerifier()
 	d, err := s.conf.DeviceAuth(ctx, oauth2.S256ChallengeOption(verifier))
 	if err != nil {
-		return "", briefError(err)
+		return "", withBrowserHint(briefError(err))
 	}
 	if !safe(s.issuer.URL, d.VerificationURI) || d.VerificationURI == "" {
 		return "", errors.New("the OIDC provider's verification page is not an https URL")
 	}
 	show(Prompt{URL: d.VerificationURI, Code: clean(d.UserCode)})
-	return idToken(s.conf.DeviceAccessToken(ctx, d, oauth2.VerifierOption(verifier)))
+	id, err := idToken(s.conf.DeviceAccessToken(ctx, d, oauth2.VerifierOption(verifier)))
+	return id, withBrowserHint(err)
+}
+
+// withBrowserHint adds the next step to a failed device login. A provider that blocks that flow by policy may say so
+// only on its own page, and let the code expire.
+func withBrowserHint(err error) error {
+	if err == nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	return fmt.Errorf("%w; if the provider blocks device logins, use --browser", err)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -163,6 +164,16 @@ func TestDeviceRefusesAnOddPage(t *testing.T) {
 	}
 	if _, err := s.Device(t.Context(), func(Prompt) { t.Error("it was shown") }); err == nil {
 		t.Error("the login succeeded")
+	}
+}
+
+func TestFailedDeviceLoginSuggestsTheBrowser(t *testing.T) {
+	err := withBrowserHint(context.DeadlineExceeded)
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "--browser") {
+		t.Errorf("an expired code: %v", err)
+	}
+	if err := withBrowserHint(context.Canceled); strings.Contains(err.Error(), "--browser") {
+		t.Errorf("an interrupted login: %v", err)
 	}
 }
 
