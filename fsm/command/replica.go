@@ -253,6 +253,9 @@ type ReplicaReadBack struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Store   gallery.StoreID    `cbor:"2,keyasint"`
 	Began   uint64             `cbor:"3,keyasint"` // a log index that was applied before the first read
+
+	// Failed reports instead that the replica could not be read. The disk's copies that are marked for deletion are kept again.
+	Failed bool `cbor:"4,keyasint,omitempty" since:"20"`
 }
 
 func (*ReplicaReadBack) Kind() Kind { return KindReplicaReadBack }

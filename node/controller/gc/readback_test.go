@@ -89,3 +89,24 @@ func TestUnverifiableCopyHoldsUpNoOtherGarbage(t *testing.T) {
 		t.Errorf("%q are left, want the kept copy %q: %+v", left, r.packs, r.Row().Last)
 	}
 }
+
+func TestFailedReadBackHoldsUpNoOtherGarbage(t *testing.T) {
+	r := newRemovedReplica(t)
+	r.Publish(3, servetest.Solid(servetest.Random(t), 1<<20)[512<<10:])
+	r.Remove(3)
+	r.step()
+	r.sweepAfter(grace, schedule.ErrLater)
+	r.Do(&command.ReplicaReadBack{Replica: r.other, Store: controllertest.Store(1), Began: r.Machine.View().Index(), Failed: true})
+	r.sweepAfter(time.Minute, nil)
+	left, _ := r.Objects("p/")
+	if last := r.Row().Last; len(left) != len(r.packs) || r.remaining(r.packs) != len(r.packs) || !strings.Contains(last.Message, "removed replicas stay") {
+		t.Errorf("%q are left, want the kept copy %q: %+v", left, r.packs, last)
+	}
+
+	r.readBack()
+	r.step()
+	r.sweepAfter(grace, schedule.ErrLater)
+	r.readBack()
+	r.sweepAfter(time.Minute, nil)
+	r.freed(r.packs)
+}

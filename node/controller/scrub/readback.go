@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/transfer/idset"
 	"loggia/transfer/repository"
@@ -57,12 +58,24 @@ func (b *readBacks) step(ctx context.Context, v *state.View) time.Duration {
 		}
 		if err := b.readBack(ctx, r, v.Disk(disk), since); err != nil && ctx.Err() == nil {
 			b.o.Log.Warn("could not read a replica back, so removed copies of it stay; retrying", "replica", r.Key, "error", err)
+			b.reportFailure(ctx, r, since)
 		}
 	}
 	if wait != readBackRetry {
 		b.forget()
 	}
 	return wait
+}
+
+// reportFailure has the copies kept again whose sweep waits for a replica, so that they hold up no other garbage.
+func (b *readBacks) reportFailure(ctx context.Context, r *gallery.Replica, since uint64) {
+	v := b.o.State.View()
+	if v.Cluster().Version < feature.FailedReadBacks || len(v.AwaitingSweep(r.Key.Disk)) == 0 {
+		return
+	}
+	if _, err := b.o.Reports.Report(ctx, &command.ReplicaReadBack{Replica: r.Key, Store: r.Store, Began: since, Failed: true}); err != nil {
+		b.o.Log.Debug("could not report a failed read-back", "replica", r.Key, "error", err)
+	}
 }
 
 // isReader reports whether this node is the first of a store's nodes that is able to read its replicas back.

@@ -5,10 +5,13 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/internal/uncached"
 	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/faults"
@@ -155,5 +158,30 @@ func TestThePageCacheHidesNoDamage(t *testing.T) {
 			c.read(r)
 			r.wantDamaged(1)
 		})
+	}
+}
+
+func TestFailedReadBackKeepsAMarkedCopyAgain(t *testing.T) {
+	r := sound(t)
+	r.leaveRegionA(1)
+	k := r.Machine.View().KeptCopies()[0].Repository
+	if r.readBack() != 0 {
+		t.Fatal("the copy is still kept")
+	}
+	collector := r.Machine.View().Nodes("a")[0].ID
+	row := r.Do(&command.RepositoryClaim{Repository: k, Node: collector, Lease: lease}).Value.(*gallery.Repository)
+	claim := row.Claim.Epoch
+	r.Do(&command.RepositoryCondemn{Repository: k, Epoch: row.Epoch, Claim: claim, List: digest.Of(nil), Marked: claim, Began: claim})
+	r.Now = r.Now.Add(time.Second)
+	epoch := r.Machine.View().Repository(k).Condemned.Epoch
+	r.Do(&command.RepositorySweep{Repository: k, Claim: claim, Epoch: epoch, Grace: time.Second, ReadBack: true})
+
+	r.Faults.Add(faults.Rule{Op: faults.Get, Contains: "/p/", Err: blobstore.ErrForbidden})
+	if r.readBack() != 1 {
+		t.Error("the sweep still waits for the read-back")
+	}
+	r.Faults.Heal()
+	if r.readBack() != 0 {
+		t.Error("the copy is still kept after the fault")
 	}
 }

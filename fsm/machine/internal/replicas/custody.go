@@ -16,6 +16,12 @@ func replicaReadBack(e *apply.Entry, c *command.ReplicaReadBack) (*apply.None, e
 	if r == nil || r.Store != c.Store {
 		return nil, apply.NotFound("replica", c.Replica)
 	}
+	if c.Failed {
+		for _, t := range e.AwaitingSweep(r.Key.Disk) {
+			keepAgain(e.Tx, t)
+		}
+		return nil, nil
+	}
 	if !Dependable(e.View, r, state.Good) {
 		return nil, apply.Fail(gallery.ErrConflict, c.Replica.String(), "it is no longer complete and healthy")
 	}
