@@ -33,6 +33,23 @@ func ParseChannelName(s string) (ChannelName, error) {
 	return ChannelName(s), nil
 }
 
+// CheckRequiredChannel checks the name of the channel that another one requires. It may be empty.
+func CheckRequiredChannel(of, required ChannelName) error {
+	if required == "" {
+		return nil
+	}
+	_, err := ParseChannelName(string(required))
+	var f faults
+	f.unless(err == nil, "requiredChannel", "%.80q must be the name of another channel of the definition, such as staging", required)
+	f.unless(required != of, "requiredChannel", "a channel cannot require itself; name another one, such as staging")
+	return f.err()
+}
+
+// ChannelScope returns the id at which roles apply to one channel, given the id of its definition.
+func ChannelScope(definition string, name ChannelName) string {
+	return definition + "/channels/" + string(name)
+}
+
 // Channel is a movable name for a version of an image or application.
 //
 // Each region has a stack of versions, newest first. It serves the first one that is complete there and not withheld,
@@ -50,6 +67,8 @@ type Channel struct {
 	Created     time.Time `cbor:"8,keyasint,omitzero"`
 	Updated     time.Time `cbor:"9,keyasint,omitzero"`
 	UpdatedBy   string    `cbor:"10,keyasint,omitempty"`
+	// RequiredChannel must have served a version, and not rolled it back, before the channel moves to it.
+	RequiredChannel ChannelName `cbor:"11,keyasint,omitempty" since:"20"`
 }
 
 // ChannelEntry is a version on a stack. The version exists: deleting it removes its entries.

@@ -3,6 +3,7 @@ package gallery
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"time"
 )
 
@@ -12,9 +13,30 @@ type RetentionPolicy struct {
 	MaxVersions int           `cbor:"2,keyasint,omitempty"`
 	MaxAge      time.Duration `cbor:"3,keyasint,omitempty"`
 	KeepUsed    time.Duration `cbor:"4,keyasint,omitempty" since:"11"` // versions downloaded within this time stay as they are
+	// KeepReleased is ordered by channel. It is a pointer so that policies stay comparable; see ReleasePeriods.
+	KeepReleased *[]ReleasePeriod `cbor:"5,keyasint,omitempty" since:"20"`
 }
 
-// The range of RetentionPolicy.MaxAge and KeepUsed.
+// ReleasePeriod spares from deletion the versions that a channel has served within a period.
+type ReleasePeriod struct {
+	Channel ChannelName   `cbor:"1,keyasint"`
+	Period  time.Duration `cbor:"2,keyasint"`
+}
+
+// ReleasePeriods returns the items of KeepReleased, which may be nil.
+func (p RetentionPolicy) ReleasePeriods() []ReleasePeriod {
+	if p.KeepReleased == nil {
+		return nil
+	}
+	return *p.KeepReleased
+}
+
+// KeepsReleased reports whether the policy has a period for a channel.
+func (p RetentionPolicy) KeepsReleased(channel ChannelName) bool {
+	return slices.ContainsFunc(p.ReleasePeriods(), func(spared ReleasePeriod) bool { return spared.Channel == channel })
+}
+
+// The range of RetentionPolicy.MaxAge and KeepUsed, and of a ReleasePeriod.
 const (
 	MinRetentionAge = time.Hour
 	MaxRetentionAge = 36500 * 24 * time.Hour
@@ -30,6 +52,14 @@ func (p RetentionPolicy) Validate() error {
 		"maxAgeSeconds", "%s: must be 0, or 1 hour to 100 years", p.MaxAge)
 	f.unless(p.KeepUsed == 0 || p.KeepUsed >= MinRetentionAge && p.KeepUsed <= MaxRetentionAge,
 		"keepUsedSeconds", "%s: must be 0, or 1 hour to 100 years", p.KeepUsed)
+	periods := p.ReleasePeriods()
+	f.unless(len(periods) <= MaxChannels, "keepReleasedSeconds", "has %d channels; the limit is %d", len(periods), MaxChannels)
+	for _, spared := range periods[:min(len(periods), MaxChannels)] {
+		_, err := ParseChannelName(string(spared.Channel))
+		f.unless(err == nil, "keepReleasedSeconds", "%.80q is not the name of a channel, such as stable", spared.Channel)
+		f.unless(spared.Period >= MinRetentionAge && spared.Period <= MaxRetentionAge,
+			"keepReleasedSeconds", "%s: must be 1 hour to 100 years", spared.Period)
+	}
 	return f.err()
 }
 

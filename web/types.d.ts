@@ -21,7 +21,7 @@ interface Summary {
 interface ImageRow extends Summary { name: string; osType: string; newest?: VersionRow }
 interface VersionPage extends Page<VersionRow>, Summary {
   retention: RetentionPolicy; retentionBlocked?: string; encrypted: number; signed: number; rollouts?: Rollout[];
-  lastRollouts?: Record<string, RolloutRef>; mirrorProblem?: string;
+  lastRollouts?: Record<string, RolloutRef>; mirrorProblem?: string; movableChannels?: string[];
 }
 interface VersionRow {
   subscription: string; gallery: string; image: string; name: string; size: number; published: string; error?: string;
@@ -146,11 +146,14 @@ interface DeletedVersion { name: string; deleted: string; deletedBy?: string; ex
 interface RegionEstimate { region: string; replicasBefore: number; replicas: number; bytes: number; upperBound?: boolean; seconds?: number }
 interface Warning { alias: string; regions: string[] }
 interface Estimate { regions: RegionEstimate[]; warnings?: Warning[] }
-interface RetentionPolicy { keep: number; maxVersions: number; maxAgeSeconds: number; keepUsedSeconds?: number }
+interface RetentionPolicy {
+  keep: number; maxVersions: number; maxAgeSeconds: number; keepUsedSeconds?: number; keepReleasedSeconds?: Record<string, number>;
+}
 interface RetentionDecision { version: string; action: string; reason: string; blocked?: string }
 
 interface Channel {
   gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string; rollout?: RolloutRef;
+  requiredChannel?: string;
   undoneRollout?: string;
 }
 interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean; revoked?: string }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"loggia/api/resource"
+	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
 
@@ -58,6 +59,11 @@ func Gallery(n Names, r *http.Request) Target { return Target{Scope: n.Gallery(r
 // Image is the definition in the path.
 func Image(n Names, r *http.Request) Target {
 	return Target{Scope: n.Image(r.PathValue("g"), r.PathValue("i"))}
+}
+
+// Channel is the channel in the path.
+func Channel(n Names, r *http.Request) Target {
+	return Target{Scope: gallery.ChannelScope(Image(n, r).Scope, gallery.ChannelName(r.PathValue("channel")))}
 }
 
 // Version is the version in the path.

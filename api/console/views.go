@@ -74,6 +74,8 @@ type VersionPage struct {
 
 	Rollouts     []v1.Rollout                             `json:"rollouts,omitempty"`
 	LastRollouts map[gallery.ChannelName]v1.ActiveRollout `json:"lastRollouts,omitempty"` // including those that have ended
+
+	MovableChannels []gallery.ChannelName `json:"movableChannels,omitempty"` // those that the caller may move
 }
 
 // Summary describes the versions of one image that the caller may read.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"loggia/api/authz"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -36,7 +37,19 @@ func (h *Handler) ListChannels(r *http.Request) (v1.List[v1.Channel], error) {
 		all, err := h.s.Sharing.SharedChannels(r.Context(), ref, q)
 		return list(all), err
 	}
-	return get(r, imageRef, h.s.Galleries.Channels, list)
+	ref, err := imageRef(r)
+	if err != nil {
+		return v1.List[v1.Channel]{}, err
+	}
+	var all []v1.Channel
+	image, err := h.s.Galleries.Image(r.Context(), ref)
+	if err == nil {
+		all, err = h.s.Galleries.Channels(r.Context(), ref)
+	}
+	all, err = authz.Readable(r.Context(), all, err, func(c v1.Channel) string {
+		return gallery.ChannelScope(image.Scope(), gallery.ChannelName(c.Name))
+	})
+	return list(all), err
 }
 
 // GetChannel serves GET .../channels/{channel}.

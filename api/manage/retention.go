@@ -3,7 +3,9 @@ package manage
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"loggia/api/resource"
@@ -66,7 +68,7 @@ func (h *Handler) PutRetention(r *http.Request, in v1.RetentionPolicy) (out v1.R
 
 // DeleteRetention serves DELETE .../{i}/retention.
 func (h *Handler) DeleteRetention(r *http.Request) error {
-	_, err := h.PutRetention(r, v1.RetentionPolicy{})
+	_, err := h.PutRetention(r, v1.RetentionPolicy{KeepReleasedSeconds: &map[string]int64{}})
 	return err
 }
 
@@ -84,6 +86,16 @@ func parseRetention(r *http.Request, in v1.RetentionPolicy) (gallery.ImageRef, g
 		MaxVersions: in.MaxVersions,
 		MaxAge:      period("maxAgeSeconds", in.MaxAgeSeconds),
 		KeepUsed:    period("keepUsedSeconds", in.KeepUsedSeconds),
+	}
+	if in.KeepReleasedSeconds != nil {
+		var periods []gallery.ReleasePeriod
+		for _, name := range slices.Sorted(maps.Keys(*in.KeepReleasedSeconds)) {
+			periods = append(periods, gallery.ReleasePeriod{
+				Channel: gallery.ChannelName(name),
+				Period:  period("keepReleasedSeconds", (*in.KeepReleasedSeconds)[name]),
+			})
+		}
+		policy.KeepReleased = &periods
 	}
 	return ref, policy, err
 }

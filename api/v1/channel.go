@@ -12,6 +12,8 @@ type Channel struct {
 	Updated     time.Time       `json:"updated,omitzero"`
 	ETag        string          `json:"etag,omitempty"`
 
+	RequiredChannel string `json:"requiredChannel,omitempty"` // the channel that must have served a version first
+
 	Rollout *ActiveRollout `json:"rollout,omitempty"`
 	// AbortedRollout is the version whose rollout the channel's last move or rollback has aborted.
 	AbortedRollout string `json:"abortedRollout,omitempty"`
@@ -34,10 +36,12 @@ type ChannelRegion struct {
 // ChannelRequest creates or moves a channel. With If-None-Match and a RequiredKey, which may be empty, it can create a
 // channel that has no version yet.
 type ChannelRequest struct {
-	Version     string   `json:"version,omitempty"`     // a number; may be absent if only the key changes
+	Version     string   `json:"version,omitempty"`     // a number; may be absent if only a requirement changes
 	Regions     []string `json:"regions,omitempty"`     // default: all
 	RequiredKey *string  `json:"requiredKey,omitempty"` // PEM public key; empty removes it, absent keeps it
-	Reason      string   `json:"reason,omitempty"`      // one line of up to 256 bytes, for the history and the activity log
+	// RequiredChannel must have served each version first. Empty removes it, and absent keeps it.
+	RequiredChannel *string `json:"requiredChannel,omitempty"`
+	Reason          string  `json:"reason,omitempty"` // one line of up to 256 bytes, for the history and the activity log
 }
 
 // ChannelRollback moves a channel back.

@@ -9,6 +9,9 @@ type RetentionPolicy struct {
 	MaxAgeSeconds int64 `json:"maxAgeSeconds"`
 
 	KeepUsedSeconds int64 `json:"keepUsedSeconds,omitempty"` // versions downloaded within this time stay as they are
+	// KeepReleasedSeconds maps channels to periods. What a channel has served within its period is not deleted. In a
+	// request, an empty object removes all periods, and an absent one keeps them.
+	KeepReleasedSeconds *map[string]int64 `json:"keepReleasedSeconds,omitempty"`
 }
 
 // Retention is a policy and what it would do now.

@@ -70,10 +70,12 @@ type LaterSetting struct {
 
 // LaterChannelState is what a channel was changed to.
 type LaterChannelState struct {
-	Deleted     bool               `json:"deleted,omitempty"`
-	Created     bool               `json:"created,omitempty"`
-	RequiredKey string             `json:"requiredKey,omitempty"` // only if the cluster's channel requires none
-	Moves       []LaterChannelMove `json:"moves,omitempty"`       // to be made in this order
+	Deleted     bool   `json:"deleted,omitempty"`
+	Created     bool   `json:"created,omitempty"`
+	RequiredKey string `json:"requiredKey,omitempty"` // only if the cluster's channel requires none
+	// RequiredChannel is set only if the cluster's channel requires none.
+	RequiredChannel string             `json:"requiredChannel,omitempty"`
+	Moves           []LaterChannelMove `json:"moves,omitempty"` // to be made in this order
 	// Stacks supersedes Moves, which cannot restore the targets of a rollback. It needs cluster version 17.
 	Stacks []ChannelStack `json:"stacks,omitempty"`
 }
@@ -118,6 +120,8 @@ type RestoreChannelRequest struct {
 	Stacks       []ChannelStack `json:"stacks"`                // ordered by region
 	RequiredKey  string         `json:"requiredKey,omitempty"` // PEM; absent keeps the channel's
 	ETag         string         `json:"etag,omitempty"`        // of the channel; absent creates it
+
+	RequiredChannel string `json:"requiredChannel,omitempty"` // absent keeps the channel's
 }
 
 // AdoptDiskRequest makes a disk from data that a store already has, after reading that data back.

@@ -33,13 +33,17 @@ var channelDefs = []Def{
 type ChannelSet struct {
 	Image   gallery.ImageRef     `cbor:"1,keyasint"`
 	Name    gallery.ChannelName  `cbor:"2,keyasint"`
-	Version *gallery.Version     `cbor:"3,keyasint,omitempty"` // nil changes only the key of an existing channel
+	Version *gallery.Version     `cbor:"3,keyasint,omitempty"` // nil changes only the requirements of an existing channel
 	Regions []gallery.RegionName `cbor:"4,keyasint,omitempty"` // empty: all
 	// SetKey replaces the channel's required key with Key, which may be empty.
 	SetKey bool         `cbor:"5,keyasint,omitempty"`
 	Key    string       `cbor:"6,keyasint,omitempty"`
 	If     Precondition `cbor:"7,keyasint,omitzero"`
 	Reason string       `cbor:"8,keyasint,omitempty" since:"20"`
+	// SetRequired replaces the channel's required channel with Required, which may be empty. A version that the required
+	// channel has not served fails with ErrConflict.
+	SetRequired bool                `cbor:"10,keyasint,omitempty" since:"20"`
+	Required    gallery.ChannelName `cbor:"11,keyasint,omitempty" since:"20"`
 }
 
 // ChannelRollback moves each of the regions back by one version. Without regions, it removes the most recently set
@@ -84,8 +88,11 @@ func checkChannel(image gallery.ImageRef, name gallery.ChannelName, regions []ga
 }
 
 func (c *ChannelSet) Check() error {
+	if err := gallery.CheckRequiredChannel(c.Name, c.Required); err != nil {
+		return err
+	}
 	switch {
-	case c.Version == nil && (!c.SetKey || len(c.Regions) > 0):
+	case c.Version == nil && (!c.SetKey && !c.SetRequired || len(c.Regions) > 0):
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "version", Message: "required"}
 	case len(c.Key) > gallery.MaxChannelKey:
 		return &gallery.Error{

@@ -143,8 +143,8 @@ func Needs(h Header, c Command) uint32 {
 	if grant, ok := c.(*SnapshotGrant); ok && grant.Life > gallery.MaxAccessLife { // older nodes refuse it
 		n = max(n, feature.LongSASURLs)
 	}
-	if put, ok := c.(*AssignmentPut); ok && put.Assignment.Role == rbac.ImagePublisher {
-		n = max(n, feature.ImagePublisher)
+	if put, ok := c.(*AssignmentPut); ok {
+		n = max(n, rbac.BuiltInSince(string(put.Assignment.Role)))
 	}
 	if put, ok := c.(*ImagePut); ok {
 		for _, feature := range put.Image.Features { // older nodes refuse leading zeros here

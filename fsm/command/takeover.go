@@ -34,6 +34,8 @@ type ChannelRestore struct {
 	Stacks []RestoredStack     `cbor:"3,keyasint,omitempty"` // ordered by region
 	Key    string              `cbor:"4,keyasint,omitempty"` // becomes the required key, unless it is empty
 	If     Precondition        `cbor:"5,keyasint,omitzero"`
+	// Required becomes the required channel, unless it is empty. The stacks are not checked against it.
+	Required gallery.ChannelName `cbor:"10,keyasint,omitempty" since:"20"`
 }
 
 // RestoredStack has a channel's versions in a region, from the current one to the oldest target of a rollback.
@@ -71,7 +73,7 @@ func (c *ChannelRestore) Check() error {
 			regions = append(regions, s.Region)
 		}
 	}
-	return checkChannel(c.Image, c.Name, regions)
+	return first(checkChannel(c.Image, c.Name, regions), gallery.CheckRequiredChannel(c.Name, c.Required))
 }
 
 func (c *VersionWithdraw) Action(r Resolver) Action { return versionTarget(r, c.Ref).delete() }

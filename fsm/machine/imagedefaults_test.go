@@ -133,11 +133,11 @@ func TestKeepUsedSparesADownloadedVersion(t *testing.T) {
 
 func TestACustomRoleKeepsTheNameImagePublisher(t *testing.T) {
 	r := newHarness(t)
-	r.bootstrapAt(rbac.ImagePublisherSince-1, "a")
+	r.bootstrapAt(rbac.BuiltInSince(rbac.ImagePublisher)-1, "a")
 	role := gallery.RoleDefinition{ID: id[gallery.RoleID](7, 1), Tenant: tenant, Name: "Image Publisher",
 		Permissions: []gallery.Permission{{Actions: []string{"*/read"}}}, AssignableScopes: []string{"/"}}
 	r.do(&command.RolePut{Role: role})
-	r.do(&command.ClusterSetVersion{Version: rbac.ImagePublisherSince})
+	r.do(&command.ClusterSetVersion{Version: rbac.BuiltInSince(rbac.ImagePublisher)})
 	r.do(&command.RolePut{Role: role})
 	r.do(&command.RoleDelete{ID: role.ID})
 	r.refuse(gallery.ErrConflict, &command.RolePut{Role: role})

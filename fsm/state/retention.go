@@ -27,7 +27,8 @@ type Retention struct {
 	all              []*gallery.ImageVersion // see higherAndLater
 	incomplete       map[*gallery.ImageVersion][]gallery.RegionName
 	needs            *needs
-	followers        map[string][]Follower // by current version; see currentOnHost
+	followers        map[string][]Follower                 // by current version; see currentOnHost
+	releases         map[gallery.ChannelName]*pastReleases // see keptAsRelease
 }
 
 // versionClass selects the versions that a version is ranked against.
@@ -72,6 +73,7 @@ func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, n
 		sparesUse:        knows(feature.RetentionSparesUse),
 		keepsArrivals:    knows(feature.RetentionKeepsArrivals),
 		incomplete:       map[*gallery.ImageVersion][]gallery.RegionName{},
+		releases:         map[gallery.ChannelName]*pastReleases{},
 		needs:            newNeeds(v, ref),
 	}
 	r.needs.fallback = r.protectsReleases && policy.MaxVersions != 1
@@ -200,17 +202,26 @@ func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersi
 	beyond := func(n int) bool {
 		return n > 0 && len(newest) >= n && row.Ref.Version.Compare(newest[n-1].Ref.Version) < 0
 	}
+	expired := ""
 	switch {
 	case p.Keep > 0 && !beyond(p.Keep):
 		return gallery.RetentionKeep, fmt.Sprintf("among the newest %d%s", p.Keep, among)
 	case beyond(p.MaxVersions):
-		return gallery.RetentionDelete, fmt.Sprintf("beyond the maximum of %d versions%s", p.MaxVersions, among)
+		expired = fmt.Sprintf("beyond the maximum of %d versions%s", p.MaxVersions, among)
 	case p.MaxAge > 0 && r.now.Sub(arrival(row)) > p.MaxAge:
-		return gallery.RetentionDelete, "older than the maximum age"
-	case p.Keep > 0 && (len(row.Publishing.TargetRegions) > 1 || r.needs.joining != ""):
+		expired = "older than the maximum age"
+	}
+
+	kept := "within the policy"
+	if expired != "" {
+		if kept = r.keptAsRelease(row); kept == "" {
+			return gallery.RetentionDelete, expired
+		}
+	}
+	if p.Keep > 0 && (len(row.Publishing.TargetRegions) > 1 || r.needs.joining != "") {
 		return gallery.RetentionShrink, fmt.Sprintf("not among the newest %d%s", p.Keep, among)
 	}
-	return gallery.RetentionKeep, "within the policy"
+	return gallery.RetentionKeep, kept
 }
 
 // waitingFor returns a decision to keep row until the versions above it in newest are complete.

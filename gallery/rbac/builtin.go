@@ -100,6 +100,7 @@ var builtIns = []Role{
 		}}},
 	},
 	imagePublisher,
+	channelPromoter,
 }
 
 // atRoot makes a role assignable at every scope.
@@ -136,12 +137,23 @@ func builtIn(is func(*Role) bool) (Role, bool) {
 	return Role{}, false
 }
 
-// ImagePublisher is the id of a built-in role that Azure lacks. It exists from cluster version ImagePublisherSince.
-// A custom role of an earlier release can have the same name, and keeps it.
+// The IDs of the built-in roles that Azure lacks. A custom role of an earlier release can have the same name as one of
+// them, and keeps it.
 const (
-	ImagePublisher      = "5f0c6a5e-7b1d-4c39-9a48-6d2e1b7c90a4"
-	ImagePublisherSince = feature.ImagePublisher
+	ImagePublisher  = "5f0c6a5e-7b1d-4c39-9a48-6d2e1b7c90a4"
+	ChannelPromoter = "c41d7e28-93b6-4f05-8a7c-2e90d5b361f8"
 )
+
+// BuiltInSince returns the cluster version that added a built-in role. It returns 0 for Azure's roles and unknown IDs.
+func BuiltInSince(id string) uint32 {
+	switch id {
+	case ImagePublisher:
+		return feature.ImagePublisher
+	case ChannelPromoter:
+		return feature.ChannelRoles
+	}
+	return 0
+}
 
 // ActionCreateVersion allows adding an image version without the right to change one. Only a role that names it
 // grants it: a wildcard would give it to existing roles that exclude the write action.
@@ -162,5 +174,20 @@ var imagePublisher = Role{
 		"Microsoft.Compute/disks/read",
 		"Microsoft.Compute/images/read",
 		"Microsoft.Resources/subscriptions/resourceGroups/read",
+	}}},
+}
+
+var channelPromoter = Role{
+	ID:          ChannelPromoter,
+	Name:        "Channel Promoter",
+	Description: "Reads, sets, rolls out and rolls back channels. Cannot delete them or change what they require.",
+	Permissions: []Permission{{Actions: []string{
+		"Microsoft.Compute/galleries/images/channels/write",
+		"Microsoft.Compute/galleries/applications/channels/write",
+		"Microsoft.Compute/galleries/read",
+		"Microsoft.Compute/galleries/images/read",
+		"Microsoft.Compute/galleries/images/versions/read", // also covers reading a channel
+		"Microsoft.Compute/galleries/applications/read",
+		"Microsoft.Compute/galleries/applications/versions/read",
 	}}},
 }

@@ -68,7 +68,7 @@ func validateRoleName(name string) error {
 	if strings.TrimSpace(name) == "" || len(name) > MaxRoleName || !utf8.ValidString(name) || strings.ContainsFunc(name, isControl) {
 		return invalid("properties.roleName", "must be 1 to %d bytes of UTF-8 without control characters", MaxRoleName)
 	}
-	if r, ok := BuiltInByName(strings.TrimSpace(name)); ok && r.ID != ImagePublisher { // apply refuses that one for new roles
+	if r, ok := BuiltInByName(strings.TrimSpace(name)); ok && BuiltInSince(r.ID) == 0 { // apply refuses the others for new roles
 		return invalid("properties.roleName", "must not be the name of a built-in role")
 	}
 	return nil

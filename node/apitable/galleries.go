@@ -479,18 +479,20 @@ const (
 	channelsType = imagesType + "/channels"
 )
 
-// channels also has the routes of revocation. Whoever may read the versions of a definition may read its channels.
+// channels also has the routes of revocation. Whoever may read the versions of a definition may read its channels,
+// and that action on one channel allows reading only the channel.
 func (h Handlers) channels() []Route {
 	return []Route{
 		{
-			Pattern: "GET " + imagePath + "/channels",
-			ID:      "listChannels",
-			Summary: "List channels",
-			Mode:    Read,
-			Action:  versionsType + "/read",
-			At:      authz.Image,
-			Shared:  true,
-			Handler: jsonOut(h.Manage.ListChannels),
+			Pattern:  "GET " + imagePath + "/channels",
+			ID:       "listChannels",
+			Summary:  "List channels",
+			Mode:     Read,
+			Action:   versionsType + "/read",
+			At:       authz.Image,
+			Shared:   true,
+			Filtered: true,
+			Handler:  jsonOut(h.Manage.ListChannels),
 		},
 		{
 			Pattern: "GET " + channelPath,
@@ -498,7 +500,7 @@ func (h Handlers) channels() []Route {
 			Summary: "Get a channel",
 			Mode:    Read,
 			Action:  versionsType + "/read",
-			At:      authz.Image,
+			At:      authz.Channel,
 			Handler: jsonOut(h.Manage.GetChannel),
 		},
 		{
@@ -507,7 +509,7 @@ func (h Handlers) channels() []Route {
 			Summary: "List the moves of a channel",
 			Mode:    Read,
 			Action:  versionsType + "/read",
-			At:      authz.Image,
+			At:      authz.Channel,
 			Handler: jsonOut(h.Manage.GetChannelHistory),
 		},
 		{
@@ -516,7 +518,7 @@ func (h Handlers) channels() []Route {
 			Summary: "Create or move a channel",
 			Mode:    Write,
 			Action:  channelsType + "/write",
-			At:      authz.Image,
+			At:      authz.Channel,
 			Params:  conditional,
 			Handler: jsonInOut(h.Manage.PutChannel),
 		},
@@ -526,7 +528,7 @@ func (h Handlers) channels() []Route {
 			Summary: "Move a channel back",
 			Mode:    Write,
 			Action:  channelsType + "/write",
-			At:      authz.Image,
+			At:      authz.Channel,
 			Params:  "ifMatch",
 			Handler: jsonInOut(h.Manage.RollbackChannel),
 		},
@@ -536,7 +538,7 @@ func (h Handlers) channels() []Route {
 			Summary: "Delete a channel",
 			Mode:    Write,
 			Action:  channelsType + "/delete",
-			At:      authz.Image,
+			At:      authz.Channel,
 			Params:  "ifMatch",
 			Handler: noBody(h.Manage.DeleteChannel),
 		},

@@ -10,6 +10,7 @@ import (
 
 	"loggia/api/console"
 	"loggia/api/manage"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -110,7 +111,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 	}
 
 	versions := r.versions(image)
-	page.Summary, page.Retention = r.summary(image, versions), retentionOf(image)
+	page.Summary, page.Retention = r.summary(image, versions), resource.DescribeRetention(image.Retention)
 	if mirror := r.view.Mirror(ref); mirror != nil {
 		page.MirrorProblem = r.view.MirrorProblem(mirror, time.Now())
 	}
@@ -123,6 +124,12 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 		page.LastRollouts = r.lastRollouts(ref)
 		if page.Rollouts, err = s.rollouts(ctx, r, ref.Subscription, ref.String()); err != nil {
 			return page, err
+		}
+	}
+
+	for _, c := range r.view.Channels(ref) {
+		if r.allowed(ref.Subscription, definitionType(ref)+"/channels/write", gallery.ChannelScope(image.Scope(), c.Name)) {
+			page.MovableChannels = append(page.MovableChannels, c.Name)
 		}
 	}
 
@@ -153,16 +160,6 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 	})
 	page.Scope = image.Scope()
 	return page, nil
-}
-
-func retentionOf(image *gallery.Image) v1.RetentionPolicy {
-	p := image.Retention
-	return v1.RetentionPolicy{
-		Keep:            p.Keep,
-		MaxVersions:     p.MaxVersions,
-		MaxAgeSeconds:   int64(p.MaxAge.Seconds()),
-		KeepUsedSeconds: int64(p.KeepUsed.Seconds()),
-	}
 }
 
 // Assignments lists the role assignments that concern a gallery.

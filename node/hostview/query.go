@@ -70,6 +70,14 @@ func ParseQuery(in v1.HostQuery) (Query, error) {
 	return q, gallery.CheckHostLabels(in.Labels)
 }
 
+// Channel returns the channel that the query is about, or "".
+func (q *Query) Channel() gallery.ChannelName {
+	if q.selector == nil {
+		return ""
+	}
+	return q.selector.Channel
+}
+
 func (q *Query) byNumber() bool { return q.selector != nil && q.selector.Number != nil }
 
 func (q *Query) matchesHost(host *gallery.Host) bool {
@@ -173,6 +181,7 @@ func (f *Fleet) describeRestricted(s summary, q *Query) v1.Host {
 	out.ETag = ""
 	out.Hostname = ""
 	out.Agent = ""
+	out.OldAgent = false
 	out.Platform = ""
 	return out
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -45,13 +46,14 @@ func (s *Galleries) ChannelHistory(_ context.Context, ref resource.ChannelRef) (
 func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 	g, i, _ := strings.Cut(c.Image.String(), "/")
 	out := v1.Channel{
-		Gallery:     g,
-		Image:       i,
-		Name:        string(c.Name),
-		Regions:     []v1.ChannelRegion{},
-		RequiredKey: c.RequiredKey,
-		Updated:     c.Updated,
-		ETag:        strconv.FormatUint(c.ETag, 10),
+		Gallery:         g,
+		Image:           i,
+		Name:            string(c.Name),
+		Regions:         []v1.ChannelRegion{},
+		RequiredKey:     c.RequiredKey,
+		RequiredChannel: string(c.RequiredChannel),
+		Updated:         c.Updated,
+		ETag:            strconv.FormatUint(c.ETag, 10),
 	}
 
 	rollout := v.Rollout(c.Image, c.Name)
@@ -127,23 +129,25 @@ func (s *Galleries) SetChannel(ctx context.Context, ref resource.ChannelRef, w r
 		if _, err := signature.ParsePublicKeys([]byte(c.Key)); err != nil && c.Key != "" {
 			return v1.Channel{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "requiredKey", Message: err.Error()}
 		}
-		if err := s.checkKeyChange(ctx, ref, c.Key); err != nil {
-			return v1.Channel{}, err
-		}
+	}
+	if r.RequiredChannel != nil {
+		c.SetRequired, c.Required = true, gallery.ChannelName(*r.RequiredChannel)
+	}
+	err := s.checkConditions(ctx, ref, func(old *gallery.Channel) bool {
+		return c.SetKey && c.Key != old.RequiredKey || c.SetRequired && c.Required != old.RequiredChannel
+	})
+	if err != nil {
+		return v1.Channel{}, err
 	}
 	return s.moveChannel(ctx, ref, w, c)
 }
 
-// checkKeyChange asks for the right to write the definition if a channel's required key would change. Otherwise
-// whoever moves a channel could remove the key that restricts them.
-func (s *Galleries) checkKeyChange(ctx context.Context, ref resource.ChannelRef, key string) error {
+// checkConditions asks for the right to write the definition if a request changes what a channel requires. Otherwise
+// whoever moves a channel could remove the conditions that restrict them. changes gets an empty row for a new channel.
+func (s *Galleries) checkConditions(ctx context.Context, ref resource.ChannelRef, changes func(old *gallery.Channel) bool) error {
 	v := s.o.State.View()
-	current := ""
-	if c := v.Channel(ref.Image, ref.Name); c != nil {
-		current = c.RequiredKey
-	}
 	image := v.Image(ref.Image)
-	if image == nil || key == current {
+	if image == nil || !changes(cmp.Or(v.Channel(ref.Image, ref.Name), &gallery.Channel{})) {
 		return nil
 	}
 	return s.o.Access.Allowed(ctx, strings.TrimSuffix(versionTypeOf(ref.Image), "/versions")+"/write", image.Scope(), ref.String())
@@ -173,11 +177,16 @@ func normalizeRegions(names []string) (regions []gallery.RegionName) {
 	return regions
 }
 
-// DeleteChannel deletes a channel. Its versions remain.
+// DeleteChannel deletes a channel. Its versions remain, but retention no longer spares them as its past releases.
 func (s *Galleries) DeleteChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write) error {
-	if err := s.checkKeyChange(ctx, ref, ""); err != nil {
+	image := s.o.State.View().Image(ref.Image)
+	sparesReleases := image != nil && image.Retention.KeepsReleased(ref.Name)
+	err := s.checkConditions(ctx, ref, func(old *gallery.Channel) bool {
+		return old.RequiredKey != "" || old.RequiredChannel != "" || sparesReleases
+	})
+	if err != nil {
 		return err
 	}
-	_, err := s.submit(ctx, w, &command.ChannelDelete{Image: ref.Image, Name: ref.Name, If: precondition(w)})
+	_, err = s.submit(ctx, w, &command.ChannelDelete{Image: ref.Image, Name: ref.Name, If: precondition(w)})
 	return err
 }

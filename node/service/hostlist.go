@@ -30,15 +30,15 @@ func (s *Hosts) Host(ctx context.Context, name string) (v1.Host, error) {
 	return s.describe(ctx, row), nil
 }
 
-// Hosts returns a page of hosts. A caller who may not read hosts, but may move the channels of the query's gallery or
-// image, sees the part of each host that concerns it.
+// Hosts returns a page of hosts. A caller who may not read hosts, but may move the channels that the query is
+// about, sees the part of each host that concerns it.
 func (s *Hosts) Hosts(ctx context.Context, in v1.HostQuery) (v1.HostList, error) {
 	v := s.o.State.View()
 	sub, q, err := s.query(ctx, v, in)
 	if err != nil {
 		return v1.HostList{}, err
 	}
-	restricted := q.Image != "" && !s.readsHosts(ctx, v, sub) && s.mayAt(ctx, v, sub, writeChannelAction)(q.About)
+	restricted := q.Image != "" && !s.readsHosts(ctx, v, sub) && s.mayAt(ctx, v, sub, writeChannelAction)(q.About, q.Channel())
 	if !restricted {
 		if err := s.o.Access.Allowed(ctx, readHostsAction, sub.Scope(), "hosts"); err != nil {
 			return v1.HostList{}, err
@@ -77,15 +77,16 @@ func (s *Hosts) visibleImages(ctx context.Context, v *state.View, sub gallery.Su
 	row := v.Subscription(sub)
 	hasNoRole := row == nil ||
 		len(s.o.Access.Reach(ctx, row.Tenant, readFeedAction))+len(s.o.Access.Reach(ctx, row.Tenant, writeChannelAction)) == 0
-	if hasNoRole || q.About.Image != "" && !reads(q.About) && !releases(q.About) {
+	if hasNoRole || q.About.Image != "" && !reads(q.About, q.Channel()) && !releases(q.About, q.Channel()) {
 		if err := s.o.Access.Allowed(ctx, readHostsAction, sub.Scope(), cmp.Or(q.Image, "rollouts")); err != nil {
 			return nil, err
 		}
 	}
 	return func(follow string) bool {
-		var image gallery.HostScope
-		image.Gallery, image.Image, _ = gallery.SplitFollow(follow)
-		return reads(image) || releases(image)
+		galleryName, imageName, selector := gallery.SplitFollow(follow)
+		image := gallery.HostScope{Gallery: galleryName, Image: imageName}
+		followed, _ := gallery.ParseSelector(selector) // an invalid one names no channel
+		return reads(image, followed.Channel) || releases(image, followed.Channel)
 	}, nil
 }
 
@@ -104,16 +105,22 @@ func (s *Hosts) readsHosts(ctx context.Context, v *state.View, sub gallery.Subsc
 	return row != nil && s.o.Access.Reach(ctx, row.Tenant, readHostsAction).Covers(sub.Scope())
 }
 
-// mayAt returns whether the caller has an action on a gallery or image of the subscription. It logs no denial.
-func (s *Hosts) mayAt(ctx context.Context, v *state.View, sub gallery.SubscriptionID, action string) func(gallery.HostScope) bool {
+// mayAt returns whether the caller has an action on a gallery or image of the subscription, or on a channel of the
+// image, if one is given. It logs no denial.
+func (s *Hosts) mayAt(ctx context.Context, v *state.View, sub gallery.SubscriptionID,
+	action string) func(gallery.HostScope, gallery.ChannelName) bool {
 	row := v.Subscription(sub)
 	if row == nil {
-		return func(gallery.HostScope) bool { return false }
+		return func(gallery.HostScope, gallery.ChannelName) bool { return false }
 	}
 	reach := s.o.Access.Reach(ctx, row.Tenant, action)
-	return func(entry gallery.HostScope) bool {
+	return func(entry gallery.HostScope, channel gallery.ChannelName) bool {
 		_, shared := gallery.ParseSharedName(entry.Gallery)
-		return !shared && reach.Covers(scopeOfEntry(v, sub, entry))
+		scope := scopeOfEntry(v, sub, entry)
+		if channel != "" {
+			scope = gallery.ChannelScope(scope, channel)
+		}
+		return !shared && reach.Covers(scope)
 	}
 }
 

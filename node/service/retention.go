@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -30,21 +31,13 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 	image, err := found(s.o.State.View().Image(ref), "get retention policy", ref.String())
 	policy := image.Retention
 	if err == nil && proposed != nil {
-		policy, err = *proposed, proposed.Validate()
+		policy, err = replacePolicy(s.o.State.View(), &image, *proposed)
 	}
 	if err != nil {
 		return v1.Retention{}, err
 	}
 
-	out := v1.Retention{
-		Versions: []v1.RetentionDecision{},
-		Policy: v1.RetentionPolicy{
-			Keep:            policy.Keep,
-			MaxVersions:     policy.MaxVersions,
-			MaxAgeSeconds:   int64(policy.MaxAge / time.Second),
-			KeepUsedSeconds: int64(policy.KeepUsed / time.Second),
-		},
-	}
+	out := v1.Retention{Versions: []v1.RetentionDecision{}, Policy: resource.DescribeRetention(policy)}
 
 	held := s.o.State.View().ExpiryHold() != nil
 	for _, d := range slices.Backward(s.decideRetention(ctx, ref, policy, &downloadCollector{s: s})) {
@@ -145,8 +138,30 @@ func (c *downloadCollector) collect(ctx context.Context) {
 	_, _, c.err = c.s.o.Reads.Barrier(ctx, raftclient.Strong)
 }
 
-// PutRetention replaces a definition's policy; the zero policy removes it. The caller must be allowed to do by hand
-// what a policy does.
+// replacePolicy returns the policy that a request leads to. A request that does not mention KeepReleased keeps it, so
+// that a client that is unaware of the rule cannot have past releases deleted. Neither can a mistyped channel.
+func replacePolicy(v *state.View, image *gallery.Image, requested gallery.RetentionPolicy) (gallery.RetentionPolicy, error) {
+	if err := requested.Validate(); err != nil {
+		return requested, err
+	}
+	for _, spared := range requested.ReleasePeriods() {
+		if v.Channel(image.Ref, spared.Channel) == nil && !image.Retention.KeepsReleased(spared.Channel) {
+			return requested, &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Field:   "keepReleasedSeconds",
+				Message: fmt.Sprintf("%s has no channel %s; correct the name, or create the channel first", image.Ref, spared.Channel),
+			}
+		}
+	}
+	if requested.KeepReleased == nil {
+		requested.KeepReleased = image.Retention.KeepReleased
+	} else if len(*requested.KeepReleased) == 0 {
+		requested.KeepReleased = nil
+	}
+	return requested, nil
+}
+
+// PutRetention replaces a definition's policy. The caller must be allowed to do by hand what a policy does.
 func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, unchanged resource.Condition,
 	policy gallery.RetentionPolicy) (v1.Retention, error) {
 	if err := policy.Validate(); err != nil {
@@ -158,8 +173,9 @@ func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, unch
 				return err
 			}
 		}
-		image.Retention = policy
-		return nil
+		replaced, err := replacePolicy(s.o.State.View(), image, policy)
+		image.Retention = replaced
+		return err
 	})
 	if err != nil {
 		return v1.Retention{}, err

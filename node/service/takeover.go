@@ -58,9 +58,11 @@ func (s *Galleries) RestoreChannel(ctx context.Context, in v1.RestoreChannelRequ
 		return notFound("restore channel", c.Image.String())
 	}
 	action := strings.TrimSuffix(versionTypeOf(c.Image), "/versions") + "/channels/write"
-	err = s.o.Access.Allowed(ctx, action, image.Scope()+"/channels/"+string(c.Name), in.Name)
-	if err == nil && c.Key != "" {
-		err = s.checkKeyChange(ctx, resource.ChannelRef{Image: c.Image, Name: c.Name}, c.Key)
+	err = s.o.Access.Allowed(ctx, action, gallery.ChannelScope(image.Scope(), c.Name), in.Name)
+	if err == nil {
+		err = s.checkConditions(ctx, resource.ChannelRef{Image: c.Image, Name: c.Name}, func(old *gallery.Channel) bool {
+			return c.Key != "" && c.Key != old.RequiredKey || c.Required != "" && c.Required != old.RequiredChannel
+		})
 	}
 	if err == nil {
 		_, err = s.propose(ctx, c)
@@ -77,6 +79,7 @@ func parseChannelRestore(in v1.RestoreChannelRequest) (*command.ChannelRestore, 
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "stacks", Message: "required; copy them from the later change"}
 	}
 	c := &command.ChannelRestore{Image: image, Name: gallery.ChannelName(path.Base(in.Name)), Key: in.RequiredKey}
+	c.Required = gallery.ChannelName(in.RequiredChannel)
 	c.If.Absent = in.ETag == ""
 	c.If.ETag, err = strconv.ParseUint(in.ETag, 10, 64)
 	if err != nil && !c.If.Absent {

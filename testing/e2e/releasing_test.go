@@ -3,7 +3,9 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -28,14 +30,49 @@ type pipeline struct {
 	dir        string            // holds the guide's two disks
 	path       string            // the PATH, which decides what runs as QEMU
 	hosts      map[string]string // directory by region
+	chat       string            // the file that gets the chat's messages
 }
 
 func startPipeline(t *testing.T, dir, path string) pipeline {
-	c, ci := startDev(t, "west,east"), ciissuer.Start(t, httptest.NewServer)
-	return pipeline{cluster: c, dir: dir, path: path, hosts: map[string]string{},
+	chat, configuration := startChat(t)
+	c, ci := &startServersWith(t, []string{"west", "east"}, nil, configuration).cluster, ciissuer.Start(t, httptest.NewServer)
+	return pipeline{cluster: c, chat: chat, dir: dir, path: path, hosts: map[string]string{},
 		admin: c.with("CI_ISSUER="+ci.URL, "CI_SUBJECT="+ciissuer.Subject),
 		job: user{environment(t.TempDir(), "PATH="+path, "LOGGIA_ADDRESS="+c.address("west"), "LOGGIA_CACERT="+c.vars["LOGGIA_CACERT"],
 			"ACTIONS_ID_TOKEN_REQUEST_URL="+ci.RequestURL(), "ACTIONS_ID_TOKEN_REQUEST_TOKEN="+ciissuer.RequestToken)}}
+}
+
+// startChat starts a chat service that appends each message to a file. It also returns the page's configuration for it.
+func startChat(t *testing.T) (messages, configuration string) {
+	dir := t.TempDir()
+	log, err := os.Create(filepath.Join(dir, "messages"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { log.Close() })
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var message struct{ Text string }
+		if err := json.NewDecoder(r.Body).Decode(&message); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		fmt.Fprintln(log, message.Text)
+	}))
+	t.Cleanup(service.Close)
+	_, configuration, _ = strings.Cut(repositoryFile(t, releasingPage), "```yaml\n")
+	configuration, _, _ = strings.Cut(configuration, "```")
+	return log.Name(), strings.Replace(configuration, "/etc/loggia/chat.url", writeIn(t, dir, "chat.url", service.URL+"\n"), 1)
+}
+
+// chatHears waits for a message that matches a pattern.
+func (p pipeline) chatHears(t *testing.T, pattern string) {
+	t.Helper()
+	eventually(t, "the chat to hear of "+pattern, func() error {
+		if messages := loadText(t, p.chat); !regexp.MustCompile(pattern).MatchString(messages) {
+			return fmt.Errorf("its messages: %s", messages)
+		}
+		return nil
+	})
 }
 
 // run runs a block with the credentials of the role in its first line. A host in each region runs the block for hosts.
@@ -88,9 +125,12 @@ func rollOutBrokenImage(t *testing.T, p pipeline, failure string) {
 				t.Fatalf("the channel did not refuse the unsigned version: %+v", r)
 			}
 			runScript(t, p.admin, p.dir, "loggia sign prod/debian/1.1.0 --key key.pem")
+			p.admin.fails(t, 5, []string{"testing, which has not served 1.1.0"}, "channel", "set", "prod/debian/stable", "1.1.0")
+			p.admin.ok(t, "channel", "set", "prod/debian/testing", "1.1.0")
 		case strings.Contains(block, "--soak"):
 			t.Log(fails(block, 6))
 			p.cluster.says(t, "host show east-1", 0, failure)
+			p.chatHears(t, `prod/debian/stable.*1\.1\.0 halted.*east-1`)
 			for _, home := range p.hosts {
 				same(t, filepath.Join(home, "images", "debian-stable.raw"), filepath.Join(p.dir, "debian-1.raw"))
 			}
@@ -144,6 +184,8 @@ func TestReleasing(t *testing.T) {
 			runScript(t, job, dir, `loggia login --client-id "$(cat ci.id)" --federated-token-file job.jwt`)
 			job.fails(t, 4, nil, "version", "delete", "prod/debian/1.0.0")
 			job.fails(t, 4, nil, "channel", "set", "prod/debian/stable", "1.0.0")
+			job.fails(t, 4, nil, "channel", "set", "prod/debian/testing", "--require-channel", "stable")
+			c.says(t, "channel history prod/debian/testing", 0, "1.0.0")
 		}},
 		{"loggia agent", func(string) {
 			hostHas("west", "1.0.0")
@@ -161,6 +203,7 @@ func TestReleasing(t *testing.T) {
 				hostHas(region, "1.0.0", "1.1.0")
 			}
 			c.says(t, "channel history prod/debian/stable", 0, "1.1.0")
+			p.chatHears(t, `prod/debian/stable.*1\.1\.0 completed`)
 		}},
 		{"version revoke", func(string) {
 			hostHas("west", "1.0.0", "1.1.0", "1.0.0")

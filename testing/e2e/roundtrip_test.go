@@ -132,7 +132,7 @@ func furnishGallery(t *testing.T, c *cluster, dir string) (versions []string) {
 	key, pub := keyFiles(t)
 	u.ok(t, "sign", "golden/os/1.0.0", "--key", key)
 	u.ok(t, "channel", "set", "golden/os/canary", "1.0.0", "--regions", "east")
-	u.ok(t, "channel", "set", "golden/os/stable", "1.0.0", "--require-key", pub)
+	u.ok(t, "channel", "set", "golden/os/stable", "1.0.0", "--require-key", pub, "--require-channel", "canary")
 	return []string{"golden/os/1.0.0", "golden/@web/1.0.0"}
 }
 

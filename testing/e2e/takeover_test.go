@@ -56,6 +56,13 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	s.ok(t, "image", "update", "g/secret", "--require-encryption")
 	s.ok(t, "channel", "set", "g/os/stable", "1.0.0")
 	s.ok(t, "channel", "set", "g/os/stable", "2.0.0")
+	s.ok(t, "channel", "set", "g/os/dev", "2.0.0")
+	s.ok(t, "channel", "set", "g/os/dev", "1.0.0")
+	s.ok(t, "channel", "set", "g/os/lts", "1.0.0", "--require-channel", "dev")
+	s.ok(t, "retention", "set", "g/os", "--max-versions", "9", "--keep-released", "stable=365d")
+	s.ok(t, "acl", "principal", "create", "ci", "--secret=false")
+	s.ok(t, "acl", "role", "assign", "Channel Promoter", "ci", "--scope", "g/os/dev")
+	job := s.with("LOGGIA_TOKEN=" + strings.TrimSpace(s.ok(t, "token", "create", "ci", "--principal", "ci")))
 	host := user{environment(filepath.Join(dir, "host"))}
 	hostFile := filepath.Join(dir, "host", "host.yaml")
 	host.ok(t, "agent", "join", "--token-file", writeIn(t, dir, "token", s.ok(t, "host", "join-token", "--scope", "g")), "--name", "shop",
@@ -73,6 +80,8 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	publish("later/os/1.0.0")
 	s.ok(t, "version", "revoke", "later/os/1.0.0", "--reason", "withdrawn")
 	s.ok(t, "channel", "set", "g/os/stable", "3.0.0")
+	s.ok(t, "channel", "set", "g/os/stable", "--require-channel", "dev")
+	s.ok(t, "channel", "set", "g/os/edge", "1.0.0", "--require-channel", "dev")
 	s.ok(t, "version", "revoke", "g/os/2.0.0", "--reason", "unsafe")
 	signatures := func() []v1.Signature { return read[[]v1.Signature](t, s.user, "signature", "list", "g/os/1.0.0") }
 	s.ok(t, "signature", "delete", "g/os/1.0.0", signatures()[0].ID)
@@ -158,6 +167,14 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	for _, name := range []string{"g/os/2.0.0", "later/os/1.0.0"} {
 		s.fails(t, 5, []string{"revoked"}, "pull", name, "-o", out)
 	}
+	wantTexts(t, s.ok(t, "export", "g"), "stable: 365d")
+	for _, channel := range []string{"g/os/lts", "g/os/edge"} { // from the backup, and from the stores
+		s.fails(t, 5, []string{"dev, which has not served 3.0.0"}, "channel", "set", channel, "3.0.0")
+	}
+	publish("g/os/4.0.0")
+	s.fails(t, 5, []string{"dev, which has not served 4.0.0"}, "channel", "set", "g/os/stable", "4.0.0")
+	job.ok(t, "channel", "set", "g/os/dev", "4.0.0")
+	job.fails(t, 4, nil, "channel", "set", "g/os/stable", "4.0.0")
 	s.fails(t, 3, nil, "pull", "g/old/1.0.0", "-o", out)
 	s.ok(t, "version", "restore", "g/old/1.0.0")
 	s.ok(t, "pull", "g/old/1.0.0", "-o", out)

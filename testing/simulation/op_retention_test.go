@@ -11,6 +11,7 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/gallery"
 )
 
 func init() { register(operation{"apply a retention policy", 1, with((*sim).retain)}) }
@@ -20,11 +21,24 @@ func init() { register(operation{"apply a retention policy", 1, with((*sim).reta
 // fallback for latest.
 func (s *sim) retain(g galleryState) {
 	s.awaitCalm()
-	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1}) {
+	policy := v1.RetentionPolicy{MaxVersions: 1}
+	var releases []release
+	for _, c := range all(s, func(c channel) bool { return g.holds("os")(c.like) }) {
+		if s.oneIn(2) {
+			policy.KeepReleasedSeconds = &map[string]int64{"stable": int64(gallery.MaxRetentionAge / time.Second)}
+			releases = c.stack(s, pick(s, s.regionNames()))
+		}
+	}
+	if !s.setRetention(g, policy) {
 		return
 	}
 	<-time.After(retentionPass)
 	s.endRetention(g)
+	for _, r := range releases {
+		if v, _ := s.model[r.id].(version); v.deletions != r.deletions {
+			s.violate(protected, "retention deleted the past release %s", r.version)
+		}
+	}
 }
 
 // retentionPass is a little more than the interval at which the leader applies policies.

@@ -28,7 +28,7 @@ func settingsOf(e catalog.Entry) settings {
 	case e.Definition != nil:
 		s.add("", e.Definition, "channels", "encryptedDomains")
 		for _, c := range e.Definition.Channels {
-			s.add("channels."+c.Name+".", c, "name", "versions", "regions", "requiredKey", "moved") // see judgeChannel
+			s.add("channels."+c.Name+".", c, "name", "versions", "regions", "requiredKey", "requiredChannel", "moved") // see judgeChannel
 		}
 	case e.Version != nil:
 		s.add("", e.Version, "disks", "signatures", "revocation", "softDeleted")

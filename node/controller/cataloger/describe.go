@@ -76,11 +76,12 @@ func describeDefinition(v *state.View, row *gallery.Image) *catalog.Definition {
 
 func describeChannel(row *gallery.Channel) catalog.Channel {
 	c := catalog.Channel{
-		Name:        string(row.Name),
-		Versions:    numbers(row.Default),
-		Regional:    map[gallery.RegionName][]string{},
-		RequiredKey: row.RequiredKey,
-		Moved:       lastMove(row),
+		Name:            string(row.Name),
+		Versions:        numbers(row.Default),
+		Regional:        map[gallery.RegionName][]string{},
+		RequiredKey:     row.RequiredKey,
+		RequiredChannel: string(row.RequiredChannel),
+		Moved:           lastMove(row),
 	}
 	for _, stack := range row.Regional {
 		c.Regional[stack.Region] = numbers(stack.Entries)

@@ -69,6 +69,17 @@ func (j *judge) judgeChannel(rec record, image gallery.ImageRef, later catalog.C
 		f.Conflict = "a store cannot replace a required key; change it with loggia channel set, or dismiss the change"
 	}
 
+	switch {
+	case later.RequiredChannel == string(own.RequiredChannel):
+	case own.RequiredChannel == "":
+		change.RequiredChannel = later.RequiredChannel
+		details = append(details, "it requires channel "+later.RequiredChannel)
+	default:
+		details = append(details, "its required channel became "+cmp.Or(later.RequiredChannel, "none"))
+		f.Conflict = cmp.Or(f.Conflict,
+			"a store cannot replace a required channel; change it with loggia channel set, or dismiss the change")
+	}
+
 	if known := j.lastRecoveredMove(own); !moved.Before(known) {
 		plan := j.planChannel(image, own, later)
 		if len(plan.details) > 0 {

@@ -49,7 +49,8 @@ func changeEachField(v reflect.Value, path string, changed func(path string, set
 
 func TestEveryFieldOfAnEntryIsCompared(t *testing.T) {
 	notSettings := strings.Fields(`.Resource.Subscription .Resource.Name .Resource.Created .EncryptedDomains .Deleted
-		.Channels.Name .Channels.Versions .Channels.Regional .Channels.RequiredKey .Channels.Moved .Revocation.Reason .Revocation.Time
+		.Channels.Name .Channels.Versions .Channels.Regional .Channels.RequiredKey .Channels.RequiredChannel
+		.Channels.Moved .Revocation.Reason .Revocation.Time
 		.Disks.LUN .Disks.Size .Disks.Root .Disks.Domain .Disks.SHA256 .Disks.Stores`)
 	for _, kind := range []string{"Gallery", "Definition", "Version"} {
 		var e catalog.Entry

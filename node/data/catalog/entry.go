@@ -142,6 +142,8 @@ type Channel struct {
 	Versions    []string                        `json:"versions,omitempty"`
 	Regional    map[gallery.RegionName][]string `json:"regions,omitempty"` // replaces Versions in a region
 	RequiredKey string                          `json:"requiredKey,omitempty"`
+	// RequiredChannel is the channel that must have served a version first.
+	RequiredChannel string `json:"requiredChannel,omitempty"`
 	// Moved is when the channel was created, or last set or rolled back.
 	Moved time.Time `json:"moved,omitzero"`
 }

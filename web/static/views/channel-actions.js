@@ -3,7 +3,7 @@ import { canRollBack, regionsByVersion } from '../lib/channel-regions.js';
 import { confirmAction, inform } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { nameList } from '../lib/format.js';
-import { checkbox, fieldRow, fieldset, moreOptions, textArea, textField, versionField } from '../lib/forms.js';
+import { checkbox, fieldRow, fieldset, moreOptions, optionalField, textArea, textField, versionField } from '../lib/forms.js';
 import { namePicker, pickedNames } from '../lib/pickers.js';
 import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
@@ -27,7 +27,8 @@ export async function promote(gallery, image, version, name) {
   const find = (/** @type {string} */ wanted) => channels.find((channel) => channel.name === wanted);
   const named = (/** @type {string} */ channel) => channelName({ gallery, image, name: channel || 'CHANNEL' });
   const atOnce = fieldset('Regions', 'Select regions to move the channel only there. With none selected, it moves everywhere.',
-    namePicker(regions, []), moreOptions(textArea('From now on, require a signature by this public key (PEM)', 'key', '', { rows: 4 })));
+    namePicker(regions, []), moreOptions(textArea('From now on, require a signature by this public key (PEM)', 'key', '', { rows: 4 }),
+      optionalField('From now on, take only what this channel has served', 'source', { list: 'channel-names', maxlength: 63 })));
   const inWaves = waveFields();
   toggle(inWaves);
   confirmAction({
@@ -45,7 +46,8 @@ export async function promote(gallery, image, version, name) {
       atOnce, inWaves,
     ],
     command: (values) => (values.inWaves ? startCommand(named(values.name), values) : cli('channel', 'set', named(values.name),
-      values.version || 'VERSION', regionsFlag(pickedNames(regions, values)), values.key && '--require-key=key.pub')),
+      values.version || 'VERSION', regionsFlag(pickedNames(regions, values)), values.key && '--require-key=key.pub',
+      values.source && `--require-channel=${values.source}`)),
     preview: async (values) => h('div.stack', {},
       !values.inWaves && await hostResults({ gallery, image, name: values.version }),
       values.inWaves ? await previewWaves(named(values.name), values) : [
@@ -59,7 +61,8 @@ export async function promote(gallery, image, version, name) {
       const channel = find(values.name);
       if (values.inWaves) return start(named(values.name), values, channel?.etag);
       return v1(channelPath({ gallery, image, name: values.name }), { method: 'PUT', etag: channel?.etag, onlyNew: !channel,
-        body: { version: values.version, regions: pickedNames(regions, values), requiredKey: values.key || undefined } });
+        body: { version: values.version, regions: pickedNames(regions, values), requiredKey: values.key || undefined,
+          requiredChannel: values.source || undefined } });
     },
   });
 }

@@ -22,13 +22,15 @@ export function channelsCard(image, channels, page, can) {
   /** @type {Child[][]} */
   const rows = failuresFirst(channels, ({ name }) => isFailing(rolloutOf(name))).map((channel) => {
     const serving = regionsByVersion(channel.regions, 'version');
+    const movable = page.movableChannels?.includes(channel.name);
     return [
-      [badge('ok', channel.name), serving.length > 1 && badge('plain', 'staged'), channel.requiredKey && badge('plain', 'signature required')],
+      [badge('ok', channel.name), serving.length > 1 && badge('plain', 'staged'), channel.requiredKey && badge('plain', 'signature required'),
+        channel.requiredChannel && detail(`Takes only what ${channel.requiredChannel} has served`)],
       [position(channel), rolloutLink(`${image.gallery}/${image.name}/${channel.name}`, lastRollouts.get(channel.name))],
       ...hosts(channel.name), time(channel.updated),
       h('div.actions', {},
-        moves && button('Move', promote(channel.name, serving.length > 1 ? serving[0].version : newest)),
-        moves && (channel.rollout || channel.regions.some(canRollBack)) &&
+        movable && button('Move', promote(channel.name, serving.length > 1 ? serving[0].version : newest)),
+        movable && (channel.rollout || channel.regions.some(canRollBack)) &&
           button('Roll back', async () => (await actions()).rollBack(channel)),
         button('History', async () => (await actions()).showHistory(channel)),
         can(imageAction(image.name, 'channels/delete')) && button('Remove', async () => (await actions()).deleteChannel(channel), 'danger')),

@@ -4,12 +4,12 @@ import { h } from '../lib/dom.js';
 import { scopeName } from '../lib/format.js';
 import { fieldRow, optionalField, selectField } from '../lib/forms.js';
 import { permissions } from '../lib/permissions.js';
-import { href, navigate, param, resourcePath } from '../lib/route.js';
+import { href, navigate, param } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, empty, facts, heading, link, notAllowed, prose, table, time } from '../lib/widgets.js';
 import { federationCard, secretsCard } from './credentials.js';
 import { KINDS, PRINCIPALS, principalAddress } from './principals.js';
-import { unassign } from './roles.js';
+import { scopeId, unassign } from './roles.js';
 
 const ASSIGNMENTS = 'Microsoft.Authorization/roleAssignments';
 
@@ -86,13 +86,11 @@ async function assign({ id, name }) {
   /** @param {string} text a scope as the dialog takes it */
   const scopeOf = async (text) => {
     if (!text || text.startsWith('/')) return text || `/subscriptions/${param('subscription')}`;
-    /** @type {Resource} */
-    const resource = await v1(resourcePath(...text.split('/').slice(0, 3)));
-    return resource.id;
+    return scopeId(text);
   };
   confirmAction({
     title: `Assign a role to ${name}`,
-    text: 'The scope is GALLERY, GALLERY/IMAGE, a resource id, or / for the whole cluster.',
+    text: 'The scope is GALLERY, GALLERY/IMAGE, GALLERY/IMAGE/CHANNEL, a resource id, or / for the whole cluster.',
     verb: 'Assign',
     fields: fieldRow(selectField('Role', 'role', roles.map((role) => role.name).sort(), 'Reader'),
       optionalField('Scope', 'scope', { placeholder: 'The selected subscription' })),

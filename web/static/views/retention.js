@@ -33,6 +33,7 @@ export function retentionCard(image, policy, can) {
         'Deleted beyond': maxVersions > 0 && count(maxVersions, 'version'),
         'Deleted after': maxAgeSeconds > 0 && period(maxAgeSeconds),
         'Spared if downloaded within': keepUsedSeconds ? period(keepUsedSeconds) : '',
+        'Past releases spared': releasePeriods(policy),
       })
       : empty('No retention policy', 'A policy shrinks old versions to their home region, or deletes them.'));
 }
@@ -40,12 +41,33 @@ export function retentionCard(image, policy, can) {
 /** @param {Definition} image */
 const retentionPath = ({ gallery, name }) => `${resourcePath(gallery, name)}/retention`;
 
-/** @param {Record<string, string>} values @returns {RetentionPolicy} */
-const policyOf = ({ keep, maxVersions, maxAge, keepUsed }) =>
-  ({ keep: Number(keep), maxVersions: Number(maxVersions), maxAgeSeconds: parsePeriod(maxAge), keepUsedSeconds: parsePeriod(keepUsed) });
+/** Formats the periods as stable=365d,lts=3650d. @param {RetentionPolicy} policy */
+const releasePeriods = ({ keepReleasedSeconds = {} }) =>
+  Object.entries(keepReleasedSeconds).map(([channel, seconds]) => `${channel}=${period(seconds)}`).join(',');
+
+/** The inverse of releasePeriods. @param {string} text @returns {Record<string, number>} */
+const parseReleasePeriods = (text) => Object.fromEntries(text.split(',').filter(Boolean).map((item) => {
+  const [channel, length = ''] = item.trim().split('=');
+  return [channel, parsePeriod(length)];
+}));
+
+/** @param {Record<string, string>} values @param {RetentionPolicy} old */
+function releasedFlag({ keepReleased }, { keepReleasedSeconds = {} }) {
+  const removed = Object.fromEntries(Object.keys(keepReleasedSeconds).map((channel) => [channel, 0]));
+  const items = Object.entries({ ...removed, ...parseReleasePeriods(keepReleased) })
+    .map(([channel, seconds]) => `${channel}=${seconds && period(seconds)}`);
+  return items.length > 0 && `--keep-released=${items.join(',')}`;
+}
+
+/** @param {Record<string, string>} values @param {RetentionPolicy} old @returns {RetentionPolicy} */
+const policyOf = ({ keep, maxVersions, maxAge, keepUsed, keepReleased }, old) => ({
+  keep: Number(keep), maxVersions: Number(maxVersions), maxAgeSeconds: parsePeriod(maxAge), keepUsedSeconds: parsePeriod(keepUsed),
+  keepReleasedSeconds: keepReleased || old.keepReleasedSeconds ? parseReleasePeriods(keepReleased) : undefined,
+});
 
 /** @param {Definition} image @param {RetentionPolicy} policy */
-function edit(image, { keep, maxVersions, maxAgeSeconds, keepUsedSeconds }) {
+function edit(image, policy) {
+  const { keep, maxVersions, maxAgeSeconds, keepUsedSeconds } = policy;
   confirmAction({
     title: `Edit the retention of ${image.gallery}/${image.name}`,
     text: 'An empty field turns its rule off. The policy applies as soon as you save it.',
@@ -55,11 +77,14 @@ function edit(image, { keep, maxVersions, maxAgeSeconds, keepUsedSeconds }) {
         optionalField('Delete versions beyond this many', 'maxVersions', { type: 'number', min: 0, value: maxVersions || '' })),
       fieldRow(periodField('Delete versions older than', 'maxAge', { placeholder: 'such as 90d', value: maxAgeSeconds ? period(maxAgeSeconds) : '' }),
         periodField('Spare versions downloaded within', 'keepUsed', { placeholder: 'such as 30d', value: keepUsedSeconds ? period(keepUsedSeconds) : '' })),
+      optionalField('Spare what a channel has served within', 'keepReleased', { placeholder: 'such as stable=365d', value: releasePeriods(policy),
+        pattern: '[a-z0-9\\-]+=\\d{1,9}[dhms](, ?[a-z0-9\\-]+=\\d{1,9}[dhms])*', title: 'Channels and periods, such as stable=365d,lts=3650d' }),
     ],
     command: (values) => cli('retention', 'set', `${image.gallery}/${image.name}`, `--keep=${values.keep || 0}`,
-      `--max-versions=${values.maxVersions || 0}`, `--max-age=${values.maxAge || 0}`, `--keep-used=${values.keepUsed || 0}`),
-    preview: async (values) => preview(await v1(`${retentionPath(image)}/preview`, { method: 'POST', body: policyOf(values) })),
-    run: (values) => v1(retentionPath(image), { method: 'PUT', etag: image.etag, body: policyOf(values) }),
+      `--max-versions=${values.maxVersions || 0}`, `--max-age=${values.maxAge || 0}`, `--keep-used=${values.keepUsed || 0}`,
+      releasedFlag(values, policy)),
+    preview: async (values) => preview(await v1(`${retentionPath(image)}/preview`, { method: 'POST', body: policyOf(values, policy) })),
+    run: (values) => v1(retentionPath(image), { method: 'PUT', etag: image.etag, body: policyOf(values, policy) }),
   });
 }
 

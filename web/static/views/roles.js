@@ -1,7 +1,8 @@
 import { armList, list, v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { scopeName } from '../lib/format.js';
-import { selectField, textField } from '../lib/forms.js';
+import { optionalField, selectField, textField } from '../lib/forms.js';
+import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, detail, empty, notAllowed, pager, table } from '../lib/widgets.js';
 
@@ -22,19 +23,31 @@ export async function rolesCard(gallery, can) {
 }
 
 /** @param {Gallery} gallery */
-async function assign({ id: scope, name }) {
+async function assign({ id, name }) {
   /** @type {{properties: {roleName: string}}[]} */
-  const roles = await armList(`${scope}/providers/Microsoft.Authorization/roleDefinitions`);
+  const roles = await armList(`${id}/providers/Microsoft.Authorization/roleDefinitions`);
   confirmAction({
     title: `Assign a role on ${name}`,
     verb: 'Assign',
     fields: [
       textField('Principal (user name, client id or object id)', 'principal'),
       selectField('Role', 'role', roles.map((role) => role.properties.roleName).sort(), 'Reader'),
+      optionalField('Only on IMAGE or IMAGE/CHANNEL', 'within', { placeholder: 'The whole gallery', pattern: '[^\\/]+(\\/[^\\/]+)?' }),
     ],
-    command: ({ role, principal }) => cli('acl', 'role', 'assign', role, principal || 'PRINCIPAL', '--scope', scope),
-    run: (values) => v1('/acl/assignments', { method: 'POST', body: { ...values, scope } }),
+    command: ({ role, principal, within }) => cli('acl', 'role', 'assign', role, principal || 'PRINCIPAL', '--scope', within ? `${name}/${within}` : id),
+    run: async ({ role, principal, within }) =>
+      v1('/acl/assignments', { method: 'POST', body: { role, principal, scope: within ? await scopeId(`${name}/${within}`) : id } }),
   });
+}
+
+/** The ARM id of an existing resource. @param {string} name GALLERY[/IMAGE[/CHANNEL or VERSION]] @returns {Promise<string>} */
+export async function scopeId(name) {
+  const parts = name.split('/');
+  const [gallery, image, last] = parts;
+  if (parts.length > 3 || parts.includes('')) throw new Error(`The scope ${name} must be GALLERY, GALLERY/IMAGE or GALLERY/IMAGE/CHANNEL.`);
+  if (!last || /^\d/.test(last)) return (await v1(resourcePath(...parts))).id;
+  await v1(`${resourcePath(gallery, image)}/channels/${encodeURIComponent(last)}`); // fails for a typo
+  return `${(await v1(resourcePath(gallery, image))).id}/channels/${last}`;
 }
 
 /** @param {Assignment} assignment */

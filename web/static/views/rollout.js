@@ -18,7 +18,8 @@ export default async function rolloutPage(gallery, image, channel) {
     v1(rolloutPath(`${gallery}/${image}/${channel}`)), v1(resourcePath(gallery, image)), permissions(`/subscriptions/${param('subscription')}`),
   ]);
   const { state, version, failed, maxFailed, failures = [], waves } = rollout;
-  const [moves, readsHosts] = [(await permissions(id))(imageAction(image, 'channels/write')), inSubscription(`${HOSTS}/read`)];
+  const onChannel = await permissions(`${id}/channels/${channel}`);
+  const [moves, readsHosts] = [onChannel(imageAction(image, 'channels/write')), inSubscription(`${HOSTS}/read`)];
   const active = state !== 'completed' && state !== 'aborted';
   const hostLink = (/** @type {string} */ name) => (readsHosts ? link(href(hostPath(name)), name) : name);
   const title = `Rollout of ${version} to ${channel}`;

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"strings"
 
 	"github.com/google/uuid"
@@ -26,7 +27,7 @@ import (
 	"loggia/internal/printable"
 )
 
-const assignmentScopeHelp = "GALLERY[/IMAGE[/VERSION]], an ARM id, or / for everything " +
+const assignmentScopeHelp = "GALLERY[/IMAGE[/VERSION or CHANNEL]], an ARM id, or / for everything " +
 	"(default: the selected subscription or resource group)"
 
 func roleAssignments(env *cli.Env) *cobra.Command {
@@ -111,16 +112,7 @@ func assignmentTable(ctx context.Context, ui *output.Printer, cl *client.Client,
 
 // warnOfMissingScope catches a typo in the scope of a role, which the cluster accepts: the resource may be created later.
 func warnOfMissingScope(ctx context.Context, ui *output.Printer, cl *client.Client, id string) {
-	apiVersion := arm.ResourcesAPIVersion
-	if strings.Contains(strings.ToLower(id), "/providers/microsoft.compute/galleries/") {
-		apiVersion = arm.SharingAPIVersion
-	} else if strings.Contains(strings.ToLower(id), "/providers/") {
-		apiVersion = arm.EncryptionSetAPIVersion // also of disks and snapshots
-	}
-	if strings.Trim(id, "/") == "" {
-		return
-	}
-	if _, err := cl.ARM(ctx, client.ARMRequest{Path: id, APIVersion: apiVersion}, nil); !errors.Is(err, gallery.ErrNotFound) {
+	if strings.Trim(id, "/") == "" || !errors.Is(readScope(ctx, cl, id), gallery.ErrNotFound) {
 		return
 	}
 	warning := fmt.Sprintf("warning: the scope %s does not exist; the role applies once it is created", id)
@@ -128,6 +120,26 @@ func warnOfMissingScope(ctx context.Context, ui *output.Printer, cl *client.Clie
 		warning += complete.DidYouMean(ctx, cl, name)
 	}
 	fmt.Fprintln(ui.Err, printable.Line(warning))
+}
+
+// readScope returns the error of reading the resource with an id. ARM does not serve channels, so it reads those on /v1.
+func readScope(ctx context.Context, cl *client.Client, id string) error {
+	if name, of, err := arm.ParseResourceID(id); err == nil && strings.EqualFold(path.Base(path.Dir(id)), "channels") {
+		if selected, err := cl.SubscriptionID(ctx); err != nil || string(selected) != of.Subscription {
+			return err
+		}
+		n := strings.Split(name, "/")
+		_, err := cl.Channel(ctx, n[0], n[1], strings.ToLower(n[2]))
+		return err
+	}
+	apiVersion := arm.ResourcesAPIVersion
+	if strings.Contains(strings.ToLower(id), "/providers/microsoft.compute/galleries/") {
+		apiVersion = arm.SharingAPIVersion
+	} else if strings.Contains(strings.ToLower(id), "/providers/") {
+		apiVersion = arm.EncryptionSetAPIVersion // also of disks and snapshots
+	}
+	_, err := cl.ARM(ctx, client.ARMRequest{Path: id, APIVersion: apiVersion}, nil)
+	return err
 }
 
 const (

@@ -62,15 +62,17 @@ func channelSet(env *cli.Env) *cobra.Command {
 		Short: "Create a channel, or move it to a version",
 		Long: `Each region keeps serving the channel's previous version until the new one is complete there.
 VERSION may be latest or another channel, which is resolved once, in the connected node's region.
-A move aborts the channel's rollout. Without VERSION, only --require-key is changed.`,
+A move aborts the channel's rollout. Without VERSION, only --require-key and --require-channel are changed.`,
 		Args: cobra.RangeArgs(1, 2),
 		Example: `  loggia channel set prod/debian/stable 1.2.0 --regions east
-  loggia channel set prod/debian/stable 1.2.0`,
+  loggia channel set prod/debian/stable 1.2.0
+  loggia channel set prod/debian/stable --require-channel staging`,
 	}
 
 	var request v1.ChannelRequest
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions (default: all)")
 	keyFile := cmd.Flags().String("require-key", "", "PEM file with the public key that must have signed each version, or none")
+	source := cmd.Flags().String("require-channel", "", "channel that must have served each new version and not rolled it back, or none")
 	precondition := addChannelETagFlag(cmd)
 
 	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) (err error) {
@@ -79,11 +81,16 @@ A move aborts the channel's rollout. Without VERSION, only --require-key is chan
 				return err
 			}
 		}
+		if cmd.Flags().Changed("require-channel") {
+			if request.RequiredChannel, err = parseRequiredChannel(n[2], *source); err != nil {
+				return err
+			}
+		}
 		if cmd.Flags().NArg() == 2 {
 			if request.Version, err = versionNumber(cmd, cl, n, cmd.Flags().Arg(1)); err != nil {
 				return err
 			}
-		} else if request.RequiredKey == nil || len(request.Regions) > 0 {
+		} else if request.RequiredKey == nil && request.RequiredChannel == nil || len(request.Regions) > 0 {
 			return clierr.Usagef("VERSION is required\nUsage: %s", cmd.UseLine())
 		}
 
@@ -95,6 +102,9 @@ A move aborts the channel's rollout. Without VERSION, only --require-key is chan
 
 		if listErr == nil { // the caller may be allowed only to move channels
 			reportNewChannel(env.UI, channel, existing)
+			if request.RequiredChannel != nil && channel.RequiredChannel != "" && !slices.Contains(existing, *source) {
+				env.UI.Warnf("%s/%s has no channel %s; until it has, %s takes no new version", n[0], n[1], *source, n[2])
+			}
 		}
 		if channel.AbortedRollout != "" {
 			env.UI.Warnf("this aborted the rollout of %s", channel.AbortedRollout)
@@ -105,6 +115,17 @@ A move aborts the channel's rollout. Without VERSION, only --require-key is chan
 		return env.UI.Print(channel, channelTable(channel))
 	})
 	return cmd
+}
+
+// parseRequiredChannel reads the value of --require-channel for the channel of.
+func parseRequiredChannel(of, value string) (*string, error) {
+	if value == "none" {
+		return new(""), nil
+	}
+	if value == "" || gallery.CheckRequiredChannel(gallery.ChannelName(of), gallery.ChannelName(value)) != nil {
+		return nil, clierr.Usagef("--require-channel %.80q: must be the name of another channel, such as staging, or none", value)
+	}
+	return &value, nil
 }
 
 func readRequiredKey(file string) (*string, error) {
@@ -175,6 +196,9 @@ func channelTable(channels ...v1.Channel) output.Table {
 			}
 			if channel.RequiredKey != "" {
 				notes = append(notes, "requires a signature")
+			}
+			if channel.RequiredChannel != "" {
+				notes = append(notes, "requires channel "+channel.RequiredChannel)
 			}
 			t.Add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, printable.Dash(r.Version),
 				printable.Dash(r.Previous), printable.Dash(strings.Join(notes, "; ")))

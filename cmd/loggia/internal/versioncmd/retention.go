@@ -3,6 +3,10 @@ package versioncmd
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -57,7 +61,8 @@ a revocation of latest would fall back to. It spares what is current on a host o
 loggia nbd. Only higher versions that were published later count against a version, so a hotfix or a restored
 version stays. Versions that are excluded from latest are counted separately.
 Name an application as GALLERY/@APP.`,
-		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run",
+		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run\n" +
+			"  loggia retention set prod/debian --max-versions 20 --keep-released stable=365d",
 	}
 
 	f := cmd.Flags()
@@ -66,6 +71,8 @@ Name an application as GALLERY/@APP.`,
 	maxAge := f.Duration("max-age", 0, "delete versions published or restored longer ago than this, except those covered by --keep")
 	keepUsed := f.Duration("keep-used", 0,
 		"neither shrink nor delete versions that were downloaded within this time, or are current on another subscription's host")
+	keepReleased := f.StringSlice("keep-released", nil,
+		"as CHANNEL=PERIOD: do not delete the versions that the channel has served within the period (repeatable)")
 	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
 	output.AddYesFlag(cmd)
 
@@ -74,12 +81,16 @@ Name an application as GALLERY/@APP.`,
 		switch {
 		case err != nil:
 			return err
-		case !f.Changed("keep") && !f.Changed("max-versions") && !f.Changed("max-age") && !f.Changed("keep-used"):
-			return clierr.Usagef("give at least one of --keep, --max-versions, --max-age and --keep-used")
+		case !slices.ContainsFunc([]string{"keep", "max-versions", "max-age", "keep-used", "keep-released"}, f.Changed):
+			return clierr.Usagef("give at least one of --keep, --max-versions, --max-age, --keep-used and --keep-released")
 		case gallery.RetentionPolicy{KeepUsed: *keepUsed}.Validate() != nil:
 			return clierr.Usagef("--keep-used %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*keepUsed))
 		case gallery.RetentionPolicy{MaxAge: *maxAge}.Validate() != nil:
 			return clierr.Usagef("--max-age %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*maxAge))
+		}
+		periods, err := parseReleasePeriods(*keepReleased, f.Changed("keep-released"))
+		if err != nil {
+			return err
 		}
 
 		edit := func(policy v1.RetentionPolicy) v1.RetentionPolicy {
@@ -94,6 +105,9 @@ Name an application as GALLERY/@APP.`,
 			}
 			if f.Changed("keep-used") {
 				policy.KeepUsedSeconds = int64(*keepUsed / time.Second)
+			}
+			if len(periods) > 0 {
+				policy.KeepReleasedSeconds = mergeReleasePeriods(policy, periods)
 			}
 			return policy
 		}
@@ -111,6 +125,41 @@ Name an application as GALLERY/@APP.`,
 		return printRetention(env.UI, retention, err)
 	})
 	return cmd
+}
+
+// parseReleasePeriods reads the values of --keep-released as seconds by channel.
+func parseReleasePeriods(values []string, given bool) (map[string]int64, error) {
+	if given && len(values) == 0 {
+		values = []string{""}
+	}
+	periods := map[string]int64{}
+	for _, value := range values {
+		channel, text, _ := strings.Cut(value, "=")
+		_, nameErr := gallery.ParseChannelName(channel)
+		period, periodErr := textinput.ParseDuration(text)
+		_, repeated := periods[channel]
+		switch {
+		case nameErr != nil || periodErr != nil:
+			return nil, clierr.Usagef("--keep-released %.100q: must be CHANNEL=PERIOD, such as stable=365d", value)
+		case period != 0 && (period < gallery.MinRetentionAge || period > gallery.MaxRetentionAge):
+			return nil, clierr.Usagef("--keep-released %.100q: the period must be 0, or 1 hour to 100 years", value)
+		case repeated:
+			return nil, clierr.Usagef("--keep-released: channel %s is named twice; give it one period", channel)
+		}
+		periods[channel] = int64(period / time.Second)
+	}
+	return periods, nil
+}
+
+// mergeReleasePeriods returns the periods of a policy with some changed. A period of 0 removes its channel.
+func mergeReleasePeriods(policy v1.RetentionPolicy, changed map[string]int64) *map[string]int64 {
+	periods := map[string]int64{}
+	if policy.KeepReleasedSeconds != nil {
+		maps.Copy(periods, *policy.KeepReleasedSeconds)
+	}
+	maps.Copy(periods, changed)
+	maps.DeleteFunc(periods, func(_ string, seconds int64) bool { return seconds == 0 })
+	return &periods
 }
 
 // updateRetention stores an edited policy without losing the rules that others set meanwhile. The definition's etag
@@ -133,7 +182,7 @@ func updateRetention(ui *output.Printer, cmd *cobra.Command, cl *client.Client, 
 				n[0], n[1])
 		}
 		policy := edit(current.Policy)
-		if confirmed == nil || *confirmed != policy {
+		if !reflect.DeepEqual(confirmed, &policy) {
 			if err := confirmRetention(ui, cmd, cl, n, policy); err != nil {
 				return err
 			}
@@ -180,9 +229,18 @@ func printRetention(ui *output.Printer, r v1.Retention, err error) error {
 		if p.KeepUsedSeconds > 0 {
 			fmt.Fprintf(ui.Err, " --keep-used %s", textinput.FormatDuration(time.Duration(p.KeepUsedSeconds)*time.Second))
 		}
+		released := *mergeReleasePeriods(p, nil)
+		for _, channel := range slices.Sorted(maps.Keys(released)) {
+			fmt.Fprintf(ui.Err, " --keep-released %s=%s", printable.Line(channel),
+				textinput.FormatDuration(time.Duration(released[channel])*time.Second))
+		}
 		fmt.Fprintln(ui.Err)
-		if p == (v1.RetentionPolicy{KeepUsedSeconds: p.KeepUsedSeconds}) {
+		deletes := p.MaxVersions > 0 || p.MaxAgeSeconds > 0
+		if p.KeepUsedSeconds > 0 && p.Keep == 0 && !deletes {
 			fmt.Fprintln(ui.Err, "warning: --keep-used only spares versions; it has no effect without --keep, --max-versions or --max-age")
+		}
+		if len(released) > 0 && !deletes {
+			fmt.Fprintln(ui.Err, "warning: --keep-released only spares versions; it has no effect without --max-versions or --max-age")
 		}
 		if p.MaxVersions == 1 {
 			fmt.Fprintln(ui.Err, "warning: --max-versions 1 leaves no version to fall back to if latest is revoked")

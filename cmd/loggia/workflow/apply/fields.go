@@ -125,7 +125,7 @@ type FieldChange struct {
 func compare(old, want settings) (changes []FieldChange) {
 	from, to := strictyaml.Plain(old).(map[string]any), strictyaml.Plain(want).(map[string]any)
 	for f := range fieldsOf(want) {
-		if f.has("unstored") {
+		if f.has("unstored") || f.has("separate") {
 			continue
 		}
 		if !f.has("name") || !strings.EqualFold(jsonText(lowerKeys(from[f.key])), jsonText(lowerKeys(to[f.key]))) {
@@ -218,7 +218,7 @@ var apiPaths = strings.NewReplacer("properties.sharingProfile.communityGalleryIn
 	"properties.identifier.", "", "properties.permissions[0].", "", "properties.permissions", "actions",
 	"properties.activeKey.keyUrl", "key", "properties.softDeletePolicy", "softDeleteDays", "properties.roleName", "name",
 	"properties.disallowed.diskTypes", "disallowedDiskTypes", "properties.", "", "maxAgeSeconds", "maxAge",
-	"keepUsedSeconds", "keepUsed")
+	"keepUsedSeconds", "keepUsed", "keepReleasedSeconds", "keepReleased")
 
 // problem is an error at a line of a file. It has its cause's kind, but hides its API field from the CLI, which would
 // replace that with a flag.

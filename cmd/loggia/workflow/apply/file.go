@@ -14,6 +14,7 @@ import "time"
 //	keep       if the file omits it, the stored value stays
 //	name       refers to something by name, in any case
 //	region     the name of a region
+//	separate   holds resources of their own, which are not compared as a field
 //	set        a list whose order and duplicates do not matter
 //	unstored   says how to make a change, and is never a change itself
 //	url        its query may be a secret
@@ -243,12 +244,18 @@ type Retention struct {
 	MaxVersions int           `yaml:"maxVersions"`
 	MaxAge      time.Duration `yaml:"maxAge"`
 	KeepUsed    time.Duration `yaml:"keepUsed"` // versions downloaded within this time stay as they are
+	// by channel: the versions that it has served within this time are not deleted
+	KeepReleased map[string]time.Duration `yaml:"keepReleased"`
 }
 
 type Channel struct {
 	Version string `yaml:"version" apply:"keep"` // in all regions; without it, the channel is not moved
 	// PEM public key that must have signed each version
 	RequiredKey string `yaml:"requiredKey,nonempty" protects:"the channel will accept unsigned versions"`
+	// the channel that must have served each version first
+	RequiredChannel string `yaml:"requiredChannel,nonempty" protects:"the channel will accept versions that no other channel has served"`
+
+	Assignments Assignments `yaml:"assignments" apply:"separate"` // roles on this channel, by principal
 
 	Waves     []string      `yaml:"waves,nullempty" apply:"unstored"` // a new version rolls out in these labels and percentages
 	MaxFailed int           `yaml:"maxFailed" apply:"unstored"`       // hosts that may fail in a rollout

@@ -69,6 +69,7 @@ func TestOmittedProtectionsAreDestructive(t *testing.T) {
 	for key, want := range map[string]bool{"softDelete": true, "softDeleteDays": true, "maxStale": true, "autoRotate": true,
 		"key": true, "audience": true, "caCert": true, "jwks": true, "notActions": true, "notDataActions": true,
 		"assignableScopes": true, "requiredKey": true, "keyring": true, "keep": true, "keepUsed": true,
+		"requiredChannel": true, "keepReleased": true,
 		"requireEncryption": true, "retention": false, "releaseNoteUri": false} {
 		var kept []string
 		depth := -1 // of the key whose value is being dropped

@@ -48,6 +48,7 @@ type Change struct {
 	problem  error
 	// rollbackTargets are the versions that a change of a channel may expose to retention.
 	rollbackTargets []string
+	sources         int // the length of the chain of required channels that move before this channel
 }
 
 func (c *Change) warnf(format string, args ...any) {
@@ -108,6 +109,10 @@ func NewPlan(ctx context.Context, o Options, d *Declaration, prune bool) (*Plan,
 	changes, wanted := s.resolve()
 	err = forEach(ctx, changes, func(c *Change) error { return s.planChange(ctx, c) })
 	if err != nil {
+		return nil, err
+	}
+
+	if err := s.planRequiredChannels(ctx, changes); err != nil {
 		return nil, err
 	}
 

@@ -132,6 +132,12 @@ func (s *session) attachmentsByID(f *File, k kind) map[string]attachments {
 			index[strings.ToLower(s.id(in))] = attachments{assignments, locks}
 		}
 	}
+	addReleases := func(in scope, r *Releases) {
+		add(in, &r.Assignments, &r.Locks)
+		for name, c := range r.Channels {
+			add(in.onChannel(name), &c.Assignments, nil)
+		}
+	}
 	add(scope{}, &f.Assignments, &f.Locks)
 	if s.administersCluster() {
 		add(scope{cluster: true}, &f.ClusterAssignments, nil)
@@ -145,10 +151,10 @@ func (s *session) attachmentsByID(f *File, k kind) map[string]attachments {
 	for name, g := range f.Galleries {
 		add(scope{gallery: name}, &g.Assignments, &g.Locks)
 		for definition, image := range g.Images {
-			add(scope{gallery: name, definition: definition}, &image.Assignments, &image.Locks)
+			addReleases(scope{gallery: name, definition: definition}, &image.Releases)
 		}
 		for definition, app := range g.Applications {
-			add(scope{gallery: name, definition: "@" + definition}, &app.Assignments, &app.Locks)
+			addReleases(scope{gallery: name, definition: "@" + definition}, &app.Releases)
 		}
 	}
 	return index

@@ -51,6 +51,7 @@ type scope struct {
 	set        string // NAME or GROUP/NAME
 	gallery    string
 	definition string // starts with @ for an application
+	channel    string // only for the assignments on a channel
 }
 
 func (s scope) String() string {
@@ -61,12 +62,20 @@ func (s scope) String() string {
 		return "resource group " + s.group
 	case s.set != "":
 		return "encryption set " + s.set
+	case s.channel != "":
+		return s.gallery + "/" + s.definition + "/" + s.channel
 	case s.definition != "":
 		return s.gallery + "/" + s.definition
 	case s.gallery != "":
 		return s.gallery
 	}
 	return "the subscription"
+}
+
+// onChannel returns the scope of a definition's channel.
+func (s scope) onChannel(name string) scope {
+	s.channel = name
+	return s
 }
 
 // address identifies a resource.
@@ -79,7 +88,7 @@ type address struct {
 
 // key returns the address in lower case, because names ignore case.
 func (a address) key() address {
-	for _, part := range []*string{&a.group, &a.set, &a.gallery, &a.definition, &a.principal, &a.name} {
+	for _, part := range []*string{&a.group, &a.set, &a.gallery, &a.definition, &a.channel, &a.principal, &a.name} {
 		*part = strings.ToLower(*part)
 	}
 	return a
@@ -101,6 +110,7 @@ func (a address) String() string { return a.kind.String() + " " + a.title() }
 
 // definitionIn returns the address of the image or application that a scope names.
 func definitionIn(s scope) address {
+	s.channel = ""
 	if strings.HasPrefix(s.definition, "@") {
 		return address{kind: kindApplication, scope: s}
 	}
@@ -222,6 +232,7 @@ func (l *resourceList) addReleases(in scope, r *Releases, at strictyaml.Position
 	l.add(address{kind: kindRetention, scope: in}, &r.Retention, at.At("retention"))
 	for name, c := range entries(r.Channels) {
 		l.add(address{kind: kindChannel, scope: in, name: name}, c, at.At("channels", name))
+		l.addAssignments(in.onChannel(name), c.Assignments, at.At("channels", name, "assignments"))
 	}
 	l.addAccess(in, r.Access, at)
 }

@@ -111,7 +111,7 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 	return nil
 }
 
-// startRollout replaces any active rollout. A new key comes first, so that it applies to the version.
+// startRollout replaces any active rollout. New requirements come first, so that they apply to the version.
 func (ch *Channel) startRollout(ctx context.Context, s *session, c *Change, unchanged client.Precondition) error {
 	request := ch.rolloutRequest()
 	request.Supersede = ch.supersedes(c)
@@ -122,8 +122,11 @@ func (ch *Channel) startRollout(ctx context.Context, s *session, c *Change, unch
 		}
 		unchanged.IfMatch = aborted.ETag // the end of a rollout gives the channel the same etag
 	}
-	if c.changes("requiredKey") {
-		set, err := s.Client.SetChannel(ctx, c.gallery, c.definition, c.name, v1.ChannelRequest{RequiredKey: &ch.RequiredKey}, unchanged)
+	if c.changes("requiredKey") || c.changes("requiredChannel") {
+		set, err := s.Client.SetChannel(ctx, c.gallery, c.definition, c.name, v1.ChannelRequest{
+			RequiredKey:     ifChanged(c, "requiredKey", ch.RequiredKey),
+			RequiredChannel: ifChanged(c, "requiredChannel", ch.RequiredChannel),
+		}, unchanged)
 		if err != nil {
 			return err
 		}

@@ -98,7 +98,7 @@ var leftOutRows = map[string]string{
 var leftOutFields = map[string]string{
 	"credentials": "Principal.Secrets Principal.Keys Principal.LoginName Principal.LoginGroups Mirror.Principal Mirror.Groups Mirror.Token",
 	"state": "Channel.Default Channel.Regional Channel.History Feed.Rotated Mirror.Status EncryptionSet.Fingerprint " +
-		"EncryptionSet.Keys ResourceGroup.Deleting ResourceGroup.Operation ResourceGroup.DeletedBy Gallery.Wire",
+		"EncryptionSet.Keys ResourceGroup.Deleting ResourceGroup.Operation ResourceGroup.DeletedBy Gallery.Wire Image.Provisional",
 	"only ARM sets them, and apply keeps them": "Gallery.SoftDelete.GraceDays Lock.Owners ResourceGroup.ManagedBy " +
 		"RoleAssignment.Description",
 	"the cluster refuses them": "RoleAssignment.Condition RoleAssignment.ConditionVersion",
@@ -177,7 +177,7 @@ galleries:
 	contains(t, describe(c.apply(bare, true)), "tags.release: 1.10 -> (default)", "delete federated credential ci/main")
 	got := c.export()
 	for _, key := range strings.Fields(`tags key autoRotate displayName groups disabled description assignableScopes sharing
-		maxStale softDelete softDeleteDays retention requiredKey testing checksums member interval keyring endOfLife
+		maxStale softDelete softDeleteDays retention requiredKey requiredChannel keepReleased testing checksums member interval keyring endOfLife
 		releaseNoteUri features allowUpdateImage recommended disallowedDiskTypes defaultRegions defaultEncryptionSet
 		requireEncryption locks customActions feeds federatedCredentials`) {
 		contains(t, got, "! "+key+":")

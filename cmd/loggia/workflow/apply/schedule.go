@@ -45,7 +45,7 @@ func compareSteps(a, b step) int {
 		}
 		return c.kind
 	}
-	return cmp.Or(cmp.Compare(a.phase, b.phase), cmp.Compare(rank(a.write), rank(b.write)))
+	return cmp.Or(cmp.Compare(a.phase, b.phase), cmp.Compare(rank(a.write), rank(b.write)), cmp.Compare(a.of.sources, b.of.sources))
 }
 
 // stage is a state that a resource reaches in a phase. Without settings, the resource does not exist.
@@ -159,6 +159,7 @@ func (sc *scheduler) stages(c *Change) []stage {
 		if sc.suspended[c.key()] {
 			meanwhile = &Retention{}
 		}
+		meanwhile.KeepReleased = want.longestPeriods(sc.session, c)
 		return []stage{{phaseRestrict, meanwhile}, {phaseExpire, want}}
 	case *Feed:
 		switch _, after := sc.locks.blocking(sc.id(c.scope), true); {

@@ -161,6 +161,8 @@ func (s *session) id(in scope) string {
 	case in.set != "":
 		parent, name := splitSetName(in.set)
 		return group(parent) + computeProvider + "diskEncryptionSets/" + name
+	case in.channel != "":
+		return gallery.ChannelScope(s.id(in.onChannel("")), gallery.ChannelName(in.channel))
 	case isApp:
 		return s.id(scope{gallery: in.gallery}) + "/applications/" + app
 	case in.definition != "":

@@ -84,6 +84,7 @@ func TestEmptyValuesGrantNothing(t *testing.T) {
 		"notActions":           "roles: {r: {actions: ['*'], %s}}",
 		"notDataActions":       "roles: {r: {actions: ['*'], morePermissions: [{<<: {%s}}]}}",
 		"requiredKey":          debian("channels: {stable: {%s}}"),
+		"requiredChannel":      debian("channels: {stable: {%s}}"),
 		"defaultEncryptionSet": debian("%s"),
 		"subscription":         "{%s, assignments: {ci: [Owner]}}",
 	} {

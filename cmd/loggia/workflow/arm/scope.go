@@ -72,7 +72,8 @@ func (s *Scope) IDOfScope(ctx context.Context, cl *client.Client, value string) 
 	return id, nil
 }
 
-// IDOfName converts a short name. A gallery that is deleted or unreadable is taken to be in the selected resource group.
+// IDOfName converts a short name, whose third part is a version or a channel.
+// A gallery that is deleted or unreadable is taken to be in the selected resource group.
 func (s *Scope) IDOfName(ctx context.Context, cl *client.Client, name string) (string, error) {
 	parts, err := param.SplitName(name, min(strings.Count(name, "/")+1, 3))
 	if err != nil {
@@ -88,6 +89,9 @@ func (s *Scope) IDOfName(ctx context.Context, cl *client.Client, name string) (s
 		id += strings.Replace("/images/"+parts[1], "/images/@", "/applications/", 1)
 	}
 	if len(parts) > 2 {
+		if channel, invalid := gallery.ParseChannelName(parts[2]); invalid == nil {
+			return gallery.ChannelScope(id, channel), err
+		}
 		id += "/versions/" + parts[2]
 		if _, invalid := gallery.ParseVersion(parts[2]); invalid != nil {
 			return "", invalid

@@ -219,6 +219,9 @@ func (d *definitionImport) importChannel(ctx context.Context, c catalog.Channel,
 	if err != nil {
 		return err
 	}
+	if c.RequiredChannel != "" { // last, since the required channel need not have served the earlier versions
+		moves = append(moves, v1.ChannelRequest{RequiredChannel: &c.RequiredChannel})
+	}
 	for _, move := range moves {
 		unchanged := client.Precondition{IfMatch: have.ETag} // a channel that another job has moved is that job's
 		if have, err = d.cl.SetChannel(ctx, galleryName, image, c.Name, move, unchanged); errors.Is(err, gallery.ErrPrecondition) {

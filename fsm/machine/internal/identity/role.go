@@ -8,7 +8,6 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
-	"loggia/internal/feature"
 )
 
 func rolePut(e *apply.Entry, c *command.RolePut) (*gallery.RoleDefinition, error) {
@@ -62,7 +61,7 @@ func checkRole(view *state.View, row, old *gallery.RoleDefinition) error {
 // isBuiltInRole reports whether the entry's cluster version has a built-in role with this id.
 func isBuiltInRole(view *state.View, id string) bool {
 	role, ok := rbac.BuiltInByID(id)
-	return ok && (role.ID != rbac.ImagePublisher || apply.Knows(view, feature.ImagePublisher))
+	return ok && (rbac.BuiltInSince(role.ID) == 0 || apply.Knows(view, rbac.BuiltInSince(role.ID)))
 }
 
 func roleDelete(e *apply.Entry, c *command.RoleDelete) (*apply.None, error) {

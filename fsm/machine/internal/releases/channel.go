@@ -7,6 +7,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/identity"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
@@ -15,10 +16,11 @@ import (
 type channelStack = []gallery.ChannelEntry
 
 func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
-	return setChannel(e, authorOf(e, c.Reason), c)
+	return setChannel(e, authorOf(e, c.Reason), c, false)
 }
 
-func setChannel(e *apply.Entry, by author, c *command.ChannelSet) (*apply.None, error) {
+// setChannel does not check the required channel if the move ends a rollout, whose hosts already have the version.
+func setChannel(e *apply.Entry, by author, c *command.ChannelSet, endsRollout bool) (*apply.None, error) {
 	defer noteReason(e, by.reason)
 	regions := slices.Compact(slices.Sorted(slices.Values(c.Regions)))
 	if c.Version != nil {
@@ -35,10 +37,19 @@ func setChannel(e *apply.Entry, by author, c *command.ChannelSet) (*apply.None, 
 		row.RequiredKey = c.Key
 		e.AddNote("required key changed")
 	}
+	if c.SetRequired && c.Required != old.RequiredChannel {
+		row.RequiredChannel = c.Required
+		e.AddNote("required channel changed to " + cmp.Or(string(c.Required), "none"))
+	}
 
 	if c.Version != nil {
 		if err := checkChannelVersion(e.View, &row, *c.Version, regions); err != nil {
 			return nil, apply.WithResource(err, row.String())
+		}
+		if !endsRollout {
+			if err := checkRequiredChannel(e.View, &row, *c.Version, regions); err != nil {
+				return nil, err
+			}
 		}
 		abortRollout(e, by, e.Rollout(c.Image, c.Name), gallery.RolloutByMove)
 		if len(regions) == 0 {
@@ -231,6 +242,9 @@ func channelDelete(e *apply.Entry, c *command.ChannelDelete) (*apply.None, error
 	row, err := existingChannel(e.View, c.Image, c.Name, c.If)
 	if err == nil {
 		dropChannel(e.Tx, row)
+		if e.Knows(feature.ChannelRoles) {
+			identity.DropAssignments(e.Tx, gallery.ChannelScope(e.Image(row.Image).Scope(), row.Name))
+		}
 	}
 	return nil, err
 }

@@ -18,6 +18,7 @@ func channelRestore(e *apply.Entry, c *command.ChannelRestore) (*apply.None, err
 	}
 	row := *old
 	row.RequiredKey = cmp.Or(c.Key, old.RequiredKey)
+	row.RequiredChannel = cmp.Or(c.Required, old.RequiredChannel)
 	row.Default = nil
 	row.Regional = nil
 

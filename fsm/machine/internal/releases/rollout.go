@@ -88,7 +88,10 @@ func checkRolloutVersion(view *state.View, c *gallery.Channel, number gallery.Ve
 	case !moves:
 		return apply.Fail(gallery.ErrConflict, "", "it is already at %s; see loggia host list %s", number, c)
 	}
-	return checkChannelVersion(view, c, number, hostRegions)
+	if err := checkChannelVersion(view, c, number, hostRegions); err != nil {
+		return err
+	}
+	return checkRequiredChannel(view, c, number, nil)
 }
 
 // fillWave stores the members of the current wave, and reports whether it has any.
@@ -179,7 +182,7 @@ func advance(e *apply.Entry, r *gallery.Rollout) (*apply.None, error) {
 	stopRollout(e.Tx, author{}, *r, gallery.RolloutCompleted, "")
 	starter := *e // the channel's history names who released the version
 	starter.Principal = r.CreatedBy
-	return setChannel(&starter, starterOf(r), &command.ChannelSet{Image: r.Image, Name: r.Channel, Version: &r.Version})
+	return setChannel(&starter, starterOf(r), &command.ChannelSet{Image: r.Image, Name: r.Channel, Version: &r.Version}, true)
 }
 
 func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, error) {

@@ -77,6 +77,8 @@ galleries:
           maxVersions: 20
           maxAge: 365d
           keepUsed: 30d
+          keepReleased:
+            stable: 365d
         channels:
           stable:
             requiredKey: |
@@ -84,7 +86,10 @@ galleries:
               MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEQM1TYqSfPZhYmKaHkbK2xC/PPbF3
               eal9opG2q5L3XrXMOT7Mc+f+SH3LyGuiZKa+obfRxp02950aLDrkhDzjlA==
               -----END PUBLIC KEY-----
-          testing: {}
+            requiredChannel: testing
+          testing:
+            assignments:
+              ci: [Channel Promoter]
         assignments:
           bob: [Reader]
           ci: [Cleaner, Image Publisher]
