@@ -38,12 +38,12 @@ func TestAlertsOfARollout(t *testing.T) {
 	r.stopRollout(gallery.RolloutHalted, gallery.RolloutByDeadline)
 	r.do(setStable(2))
 	r.startRollout(3)
-	r.do(&command.RolloutAdvance{Of: command.RolloutTarget{Image: debian, Channel: "stable"}})
+	r.stopRollout(gallery.RolloutAborted, gallery.RolloutByFailures)
 	r.wantAlerts(
 		"Succeeded g/debian/stable: rollout of 1.0.2 aborted (request)",
 		"Failed g/debian/stable: rollout of 1.0.2 halted (deadline)",
 		"Succeeded g/debian/stable: rollout of 1.0.2 aborted (move)",
-		"Succeeded g/debian/stable: rollout of 1.0.3 completed")
+		"Failed g/debian/stable: rollout of 1.0.3 aborted (failures)")
 }
 
 func TestAlertsOfAReplication(t *testing.T) {

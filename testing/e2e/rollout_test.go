@@ -90,6 +90,7 @@ func TestRolloutCommands(t *testing.T) {
 	c.says(t, "activity", 0, "channels/promote")
 	c.says(t, "wait g/i/stable --hosts --version 2.0.0 --timeout 2m", 0, "1 pinned")
 	c.says(t, "rollout status g/i/stable --wait", 0, "completed", "1 of the channel's hosts")
+	c.says(t, "activity g/i --category Alert --status Succeeded --wide", 0, "g/i/stable: rollout of 2.0.0 completed")
 	c.says(t, "version show g/i/2.0.0", 0, "passed on 2 of its hosts")
 	same(t, filepath.Join(dir, "shop", "images", "i-stable.raw"), filepath.Join(dir, "second"))
 	awaitFiles(t, filepath.Join(dir, "kiosk", "images"), old)
