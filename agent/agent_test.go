@@ -98,7 +98,7 @@ func TestRefusalsKeepWhatIsThere(t *testing.T) {
 		h.install("1.0.0", "2.0.0")
 		h.images[0].Keep = 1
 		for refusal, text := range map[error]string{gallery.ErrUnauthenticated: "loggia host rotate", gallery.ErrForbidden: "",
-			gallery.ErrNotFound: "upgrade it", gallery.ErrUnavailable: ""} {
+			gallery.ErrNotFound: "NotFound", gallery.ErrUnavailable: ""} {
 			h.refuse(refusal)
 			h.onceFails(text)
 		}

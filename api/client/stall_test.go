@@ -95,7 +95,7 @@ func TestSlowCallWaitsWhileANodeWorks(t *testing.T) {
 		"all are closed":       {closing, stallTimeout * 14 / 10},
 		"lost":                 {answering(v1.RequestState{}), stallTimeout},
 		"frozen":               {silentNode, stallTimeout * 3 / 2},
-		"a proxy responds":     {failingNode(gallery.ErrNotFound), slowCall * stallTimeout},
+		"a proxy responds":     {failingNode(gallery.ErrNotFound), slowCall*stallTimeout + stallTimeout*4/10},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			var tracked atomic.Value

@@ -14,7 +14,7 @@ import (
 // IdentityKey is the key of the store's identity.
 const IdentityKey = "loggia.json"
 
-// ProofKey is the key of the object with which an owner whose secrets were replaced proves its generation.
+// ProofKey is the key of an object that releases 0.10.0 and 0.11.0 wrote after new secrets. Nothing reads it.
 const ProofKey = "loggia.proof"
 
 const (
