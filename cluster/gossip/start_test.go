@@ -17,10 +17,10 @@ type backlog struct {
 
 func (b backlog) PacketCh() <-chan *memberlist.Packet { return b.packets }
 
-// alivePacket is memberlist's message that node "n" is alive: its type, and a MessagePack map.
+// alivePacket is memberlist's message that "n@127.0.0.1:1" is alive: its type, and a MessagePack map.
 func alivePacket(incarnation uint32) *memberlist.Packet {
 	message := binary.BigEndian.AppendUint32([]byte("\x04\x85\xabIncarnation\xce"), incarnation)
-	message = append(message, "\xa4Node\xa1n\xa4Addr\xa4\x7f\x00\x00\x01\xa4Port\x01\xa3Vsn\xa6\x01\x05\x02\x00\x00\x00"...)
+	message = append(message, "\xa4Node\xadn@127.0.0.1:1\xa4Addr\xa4\x7f\x00\x00\x01\xa4Port\x01\xa3Vsn\xa6\x01\x05\x02\x00\x00\x00"...)
 	return &memberlist.Packet{Buf: message, From: &net.UDPAddr{}}
 }
 
