@@ -98,27 +98,25 @@ func TestUpdatesThatChangeNothing(t *testing.T) {
 }
 
 func TestAllowRemovalIsNotStored(t *testing.T) {
-	for _, clusterVersion := range []uint32{9, command.CurrentVersion} {
-		c := memservice.NewAt(t, clusterVersion)
-		ref := gallery.VersionRef{ImageRef: c.AddImage().Ref, Version: gallery.Version{Major: 1}}
-		disk := c.UploadDisk("south")
-		c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
-			v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
-			v.Publishing.TargetRegions = []gallery.TargetRegion{{Region: "north"}, {Region: "South"}}
-			return nil
-		}))
-		dropSouth := func(v *gallery.ImageVersion) error {
-			v.Publishing.TargetRegions = v.Publishing.TargetRegions[:1]
-			return nil
-		}
-		if _, err := c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, dropSouth); !errors.Is(err, gallery.ErrNotAllowed) {
-			t.Errorf("cluster version %d, without permission: %v", clusterVersion, err)
-		}
-		ctx := resource.WithCaller(c.Operator, resource.Caller{RequestID: "r"})
-		c.Must(c.Galleries.UpdateVersion(ctx, ref, resource.Write{AllowRemoval: true}, dropSouth))
-		if v := c.Machine.View().Version(ref); v.Safety.AllowDeletionOfReplicatedLocations || len(v.Publishing.TargetRegions) != 1 {
-			t.Errorf("cluster version %d: %+v", clusterVersion, v)
-		}
+	c := memservice.New(t)
+	ref := gallery.VersionRef{ImageRef: c.AddImage().Ref, Version: gallery.Version{Major: 1}}
+	disk := c.UploadDisk("south")
+	c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+		v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
+		v.Publishing.TargetRegions = []gallery.TargetRegion{{Region: "north"}, {Region: "South"}}
+		return nil
+	}))
+	dropSouth := func(v *gallery.ImageVersion) error {
+		v.Publishing.TargetRegions = v.Publishing.TargetRegions[:1]
+		return nil
+	}
+	if _, err := c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, dropSouth); !errors.Is(err, gallery.ErrNotAllowed) {
+		t.Errorf("without permission: %v", err)
+	}
+	ctx := resource.WithCaller(c.Operator, resource.Caller{RequestID: "r"})
+	c.Must(c.Galleries.UpdateVersion(ctx, ref, resource.Write{AllowRemoval: true}, dropSouth))
+	if v := c.Machine.View().Version(ref); v.Safety.AllowDeletionOfReplicatedLocations || len(v.Publishing.TargetRegions) != 1 {
+		t.Errorf("stored %+v", v)
 	}
 }
 

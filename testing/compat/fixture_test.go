@@ -67,8 +67,13 @@ func (f fixture) line(t *testing.T, name string) string {
 // state returns the cluster state that the released binary wrote to the backup.
 func (f fixture) state(t *testing.T) *state.View {
 	t.Helper()
+	return readBackup(t, f.read(t, "backup"))
+}
+
+func readBackup(t *testing.T, backup []byte) *state.View {
+	t.Helper()
 	m := machine.New()
-	_, err := recovery.ReadBackup(bytes.NewReader(f.read(t, "backup")), m)
+	_, err := recovery.ReadBackup(bytes.NewReader(backup), m)
 	check(t, err)
 	return m.View()
 }

@@ -1,19 +1,28 @@
 package compat
 
 import (
+	"bytes"
+	"errors"
 	"log/slog"
+	"strings"
 	"testing"
+	"time"
 
 	"loggia/cluster/consensus"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
+	"loggia/gallery"
+	"loggia/node"
 	"loggia/testing/harness/bubble"
 )
 
 func TestHoldKeepsTheReleasedClusterVersion(t *testing.T) {
-	eachFixture(t, releases, anyStage, func(t *testing.T, f fixture) {
+	eachFixture(t, releases[len(releases)-1:], anyStage, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
+			if s.released != command.FloorVersion {
+				t.Fatalf("the last release has cluster version %d: raise command.FloorVersion to it", s.released)
+			}
 			s.options.Cluster.HoldVersion = int(s.released)
 			s.runAndCheckVersion(s.released, 1)
 			if needs := s.versionNeededByLog(); needs > s.released {
@@ -29,6 +38,37 @@ func TestHoldKeepsTheReleasedClusterVersion(t *testing.T) {
 			s.options.Cluster.HoldVersion = int(s.released)
 			s.restore()
 			s.runAndCheckVersion(s.released, 1)
+		})
+	})
+}
+
+func TestHoldBelowTheFloorIsRefused(t *testing.T) {
+	eachFixture(t, []string{releases[0], releases[len(releases)-2]}, allStages, func(t *testing.T, f fixture) {
+		bubble.Test(t, func(t *testing.T) {
+			s := newServer(t, f)
+			s.options.Cluster.HoldVersion = int(s.released)
+			n, err := s.startNode()
+			if err == nil { // a node that could not resume its state stops once it has replayed the log
+				err = errors.Join(<-n.Fatal(), n.Stop())
+			}
+			<-time.After(time.Minute)
+			if !errors.Is(err, gallery.ErrInvalid) || !strings.Contains(err.Error(), "cluster.hold_version") {
+				t.Errorf("start: %v", err)
+			}
+			if needs := s.versionNeededByLog(); needs > s.released {
+				t.Errorf("after the refusal, the log needs version %d", needs)
+			}
+
+			elsewhere := s.options
+			elsewhere.Data = s.path("restored")
+			if _, err := node.Restore(elsewhere, buildVersion, bytes.NewReader(s.read(t, "backup")), s.log); !errors.Is(err, gallery.ErrInvalid) {
+				t.Errorf("restore: %v", err)
+			}
+
+			s.options.Cluster.HoldVersion = 0
+			s.runAndCheckVersion(command.CurrentVersion, 0)
+			s.options.Cluster.HoldVersion = int(s.released) // a forgotten setting stops no upgraded node
+			s.start()()
 		})
 	})
 }

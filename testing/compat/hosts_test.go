@@ -134,7 +134,7 @@ func TestReleasedGalleryFilesApplyWithoutChanges(t *testing.T) {
 
 // connect returns a client of the node on the simulated network.
 func (s *server) connect(o client.Options) *client.Client {
-	o.Addresses, o.CACert = []string{address}, s.path("data/ca.crt")
+	o.Addresses, o.CACert = []string{"https://" + s.options.Advertise}, filepath.Join(s.options.Data, "ca.crt")
 	o.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) { return s.host.Dial(ctx, addr) }
 	c, err := client.New(o)
 	check(s.t, err)

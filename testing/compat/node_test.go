@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -64,15 +65,19 @@ type server struct {
 	released uint32 // cluster version of the fixture
 }
 
-// newServer sets the clock to just after the fixture was written, so that its certificates never expire.
 func newServer(t *testing.T, f fixture) *server {
+	flags := map[string]string{"data": f.path("data"), "region": "west", "store-path": f.path("store")}
+	return newServerAt(t, f, simnet.New(1, 0).Host("127.0.0.1"), flags)
+}
+
+// newServerAt sets the clock to just after the fixture was written, so that its certificates never expire.
+func newServerAt(t *testing.T, f fixture, host *simnet.Host, flags map[string]string) *server {
 	released := f.state(t)
 	<-time.After(time.Until(released.Meta().Time) + time.Minute)
-	options, err := config.Load("", func(string) (string, bool) { return "", false },
-		map[string]string{"data": f.path("data"), "region": "west", "store-path": f.path("store")})
+	options, err := config.Load("", func(string) (string, bool) { return "", false }, flags)
 	check(t, err)
 	options.Stores[0].Reserve = 1 << 20
-	return &server{fixture: f, t: t, host: simnet.New(1, 0).Host("127.0.0.1"), options: options,
+	return &server{fixture: f, t: t, host: host, options: options,
 		log: slog.New(slog.NewTextHandler(t.Output(), nil)), released: released.Cluster().Version}
 }
 
@@ -93,15 +98,26 @@ func openStore(c config.Store) (blobstore.Store, error) {
 	return virtualTimeStore{s}, err
 }
 
-func (s *server) start() (stop func()) {
-	gossip, err := s.host.Gossip(7946)
-	check(s.t, err)
+func (s *server) startNode() (*node.Node, error) {
+	gossip, err := s.host.Gossip(int(netip.MustParseAddrPort(s.options.Gossip.Advertise).Port()))
+	if err != nil {
+		return nil, err
+	}
+	apiPort := fmt.Sprint(netip.MustParseAddrPort(s.options.Advertise).Port())
 	started := time.Now()
 	world := node.World{Gossip: gossip, Count: func() time.Duration { return time.Since(started) },
 		Store: openStore,
 		Network: port.Network{Dial: s.host.Dial,
-			Listen: func(context.Context, string) (net.Listener, error) { return s.host.Listen("7443") }}}
+			Listen: func(context.Context, string) (net.Listener, error) { return s.host.Listen(apiPort) }}}
 	n, err := node.StartIn(s.t.Context(), world, s.options, buildVersion, s.log)
+	if errors.Is(err, gallery.ErrInvalid) { // refused before the node took over the transport
+		err = errors.Join(err, gossip.Shutdown())
+	}
+	return n, err
+}
+
+func (s *server) start() (stop func()) {
+	n, err := s.startNode()
 	check(s.t, err)
 	<-time.After(time.Minute)
 	if err := n.Ready(); err != nil {
@@ -157,7 +173,7 @@ func (s *server) checkContent() {
 func (s *server) checkPull(c *client.Client, g, image string, version v1.Version, wantSHA256 string) {
 	root, err := digest.Parse(version.Disks[0].Root)
 	check(s.t, err)
-	file := image + "-" + version.Name
+	file := s.options.Region + "-" + image + "-" + version.Name
 	_, err = pull.Run(s.t.Context(), c.Disk(g, image, version.Name, gallery.LUNOS),
 		pull.Options{Root: root, Out: s.path(file), NoSync: true, TempDir: s.t.TempDir()})
 	check(s.t, err)

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/fsm/command"
 	"loggia/internal/backoff"
-	"loggia/internal/feature"
 	"loggia/testing/harness/clusterlab"
 	"loggia/testing/harness/disks"
 	"loggia/transfer/index"
@@ -25,14 +25,12 @@ import (
 )
 
 const (
-	flatIndexRelease = "2ed26e89" // 0.9.0, the last release without a lookup table
-	flatIndexVersion = "17"
-	region           = "a"
-	// modelChunks give a segment of over 8 MiB, which that release does not merge.
+	region = "a"
+	// modelChunks give a segment of over 8 MiB.
 	modelChunks = 200 << 10
 )
 
-// rollback is one node whose binary changes between the release and this build.
+// rollback is a cluster whose binary changes between a release and this build.
 type rollback struct {
 	*clusterlab.Cluster
 	t                 *testing.T
@@ -42,20 +40,17 @@ type rollback struct {
 	serial            uint32
 }
 
-// The release reads what this build has published, merged and collected: as a node while the cluster version is held,
+// The last release reads what this build has published, merged and collected: as a node while the cluster version is held,
 // with this build's data directory and cache, and with loggia rescue at any time.
 func TestReleaseReadsWhatThisBuildWrites(t *testing.T) {
-	t.Setenv("LOGGIA_SERVER_HOLD_VERSION", flatIndexVersion)
-	r := startRelease(t)
+	t.Setenv("LOGGIA_SERVER_HOLD_VERSION", fmt.Sprint(command.FloorVersion))
+	r := startRelease(t, "", region)
 	r.churn()
 
 	r.switchTo(r.current)
 	models := r.publishModels()
 	r.eventually("a lookup table", func() bool { return len(r.glob("node/cache/*/*/*/runs/*")) > 0 })
-	if size := r.largestSegment(); size > index.DefaultSegment {
-		t.Errorf("a segment has %d bytes, which a collection of the release would split", size)
-	}
-	for _, model := range models[1:] { // the release needs a minute to collect all of them
+	for _, model := range models[1:] {
 		r.run("version", "delete", model, "--yes")
 	}
 	r.churn()
@@ -70,7 +65,7 @@ func TestReleaseReadsWhatThisBuildWrites(t *testing.T) {
 	r.switchTo(r.current)
 	r.eventually("the cluster version to rise", func() bool {
 		var status v1.Status
-		return r.Get(t.Context(), region, "/v1/status", &status) == nil && status.ClusterVersion >= feature.LargeIndexes
+		return r.Get(t.Context(), region, "/v1/status", &status) == nil && status.ClusterVersion == command.CurrentVersion
 	})
 	r.publishModels()
 	r.churn()
@@ -81,16 +76,54 @@ func TestReleaseReadsWhatThisBuildWrites(t *testing.T) {
 	r.checkRescue()
 }
 
-func startRelease(t *testing.T) *rollback {
+// A node of this build refuses to run beside a release below the floor, and both ways that it names work.
+func TestRollingUpgradeFromBelowTheFloorIsRefused(t *testing.T) {
+	regions := []string{region, "b", "c"}
+	r := startRelease(t, "2ed26e89", regions...) // 0.9.0
+	r.churn()
+
+	check(t, r.Node(region).Stop())
+	r.install(r.current)
+	check(t, r.Start(t.Context(), region))
+	err := r.WaitReady(t.Context(), region)
+	for _, want := range []string{"refusing a rolling upgrade", "node by node to " + command.FloorRelease, "stop all nodes"} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Fatalf("the start lacks %q: %v", want, err)
+		}
+	}
+	r.install(r.released)
+	r.output(r.CLI(t.Context(), "b", "gallery", "create", "unharmed"))
+	r.startAll(region)
+	r.checkNode()
+
+	for _, name := range regions {
+		check(t, r.Node(name).Stop())
+	}
+	r.install(r.current)
+	r.startAll(regions...)
+	r.checkNode()
+}
+
+func (r *rollback) startAll(regions ...string) {
+	for _, name := range regions {
+		check(r.t, r.Start(r.t.Context(), name))
+	}
+	for _, name := range regions {
+		check(r.t, r.WaitReady(r.t.Context(), name))
+	}
+}
+
+// startRelease starts one node for each region. An empty commit stands for the last release.
+func startRelease(t *testing.T, commit string, regions ...string) *rollback {
 	r := &rollback{t: t, dir: t.TempDir(), live: map[string][]byte{}}
 	source := exec.Command("../../scripts/release-source.sh")
-	source.Env = append(os.Environ(), "LOGGIA_RELEASE="+flatIndexRelease)
+	source.Env = append(os.Environ(), "LOGGIA_RELEASE="+commit)
 	r.released = r.build("released", strings.TrimSpace(r.output(source)))
 	r.current = r.build("current", "../..")
 
 	check(t, os.Symlink(r.released, r.binary()))
 	var err error
-	r.Cluster, err = clusterlab.New(t.Context(), clusterlab.Options{Loggia: r.binary(), Dir: r.dir, Regions: []string{region},
+	r.Cluster, err = clusterlab.New(t.Context(), clusterlab.Options{Loggia: r.binary(), Dir: r.dir, Regions: regions,
 		Config: "collection: {grace: 1s}\nchecks: {repair: false}\n"}) // a repair would hide a loss
 	check(t, err)
 	t.Cleanup(func() {
@@ -143,12 +176,16 @@ func (r *rollback) eventually(what string, done func() bool) {
 	}
 }
 
-func (r *rollback) switchTo(binary string) {
-	check(r.t, r.Node(region).Stop())
+// install selects the binary of the CLI, and of the nodes that start from now on.
+func (r *rollback) install(binary string) {
 	check(r.t, os.Remove(r.binary()))
 	check(r.t, os.Symlink(binary, r.binary()))
-	check(r.t, r.Start(r.t.Context(), region))
-	check(r.t, r.WaitReady(r.t.Context(), region))
+}
+
+func (r *rollback) switchTo(binary string) {
+	check(r.t, r.Node(region).Stop())
+	r.install(binary)
+	r.startAll(region)
 }
 
 func (r *rollback) glob(pattern string) []string {

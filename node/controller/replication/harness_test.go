@@ -46,12 +46,7 @@ type harness struct {
 }
 
 func newHarness(t *testing.T, nodes int) *harness {
-	return newHarnessOf(t, nodes, command.CurrentVersion)
-}
-
-// newHarnessOf returns a harness at a given cluster version.
-func newHarnessOf(t *testing.T, nodes int, version uint32) *harness {
-	r := &harness{Cluster: controllertest.NewCluster(t, time.Now, nodes, version), dead: map[gallery.NodeID]bool{}}
+	r := &harness{Cluster: controllertest.NewCluster(t, time.Now, nodes, command.CurrentVersion), dead: map[gallery.NodeID]bool{}}
 	r.log = slog.DiscardHandler
 	var err error
 	if r.dec, err = codec.NewDecoder(1); err != nil {

@@ -130,20 +130,18 @@ func TestPauseAndResume(t *testing.T) {
 	})
 }
 
-// A suspended job commits its progress, unless the cluster version is too old for that field.
+// A suspended job commits its progress.
 func TestReleaseReportsProgress(t *testing.T) {
 	come := gallery.Progress{Total: 100, Have: 10, Sent: 30, Left: 60}
-	for version, want := range map[uint32]gallery.Progress{command.CurrentVersion: come, 5: {}} {
-		r := newHarnessOf(t, 1, version)
-		r.publish(1, "")
-		g := r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease}).Value.(*command.ReplicaGranted)
-		l := New(Options{Reports: r, State: r.Machine, Log: slog.New(slog.DiscardHandler)})
-		(&job{l: l, row: r.Replica(1), claim: g.Replica.Claim.Epoch, last: come}).release()
-		if row := r.Replica(1); row.Claim != nil || row.Progress != want {
-			t.Errorf("cluster version %d: claim %v, progress %+v, want %+v", version, row.Claim, row.Progress, want)
-		}
-		r.stop()
+	r := newHarness(t, 1)
+	r.publish(1, "")
+	g := r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease}).Value.(*command.ReplicaGranted)
+	l := New(Options{Reports: r, State: r.Machine, Log: slog.New(slog.DiscardHandler)})
+	(&job{l: l, row: r.Replica(1), claim: g.Replica.Claim.Epoch, last: come}).release()
+	if row := r.Replica(1); row.Claim != nil || row.Progress != come {
+		t.Errorf("claim %v, progress %+v, want %+v", row.Claim, row.Progress, come)
 	}
+	r.stop()
 }
 
 // Peers can download pieces from a replication until it ends.

@@ -29,14 +29,8 @@ type upgrade struct {
 
 // Both CLIs publish and pull while the nodes are upgraded one at a time. This build then restores the release's backup.
 func TestRollingUpgradeAndRestore(t *testing.T) {
-	u := &upgrade{t: t, dir: t.TempDir(), disks: map[string]string{}}
-	link, backup := filepath.Join(u.dir, "loggia"), filepath.Join(u.dir, "backup")
-	check(t, os.Symlink(*released, link))
-	var err error
-	u.Cluster, err = clusterlab.New(t.Context(), clusterlab.Options{Loggia: link, Dir: u.dir, Regions: regions})
-	check(t, err)
-	t.Cleanup(func() { check(t, u.Close()) })
-
+	u := startRelease(t)
+	backup := filepath.Join(u.dir, "backup")
 	u.publish(*released, "west", "all")
 	u.run(*released, "west", "acl principal create reader")
 	u.run(*released, "west", "acl role assign Reader reader")
@@ -46,8 +40,7 @@ func TestRollingUpgradeAndRestore(t *testing.T) {
 	u.run(*released, "west", "operator backup "+backup)
 	backedUp := maps.Clone(u.disks)
 
-	check(t, os.Remove(link))
-	check(t, os.Symlink(*current, link))
+	u.install(*current)
 	for _, i := range []int{1, 0, 2} { // the leader goes second, so that it leads a newer node first
 		region, other := regions[i], regions[(i+1)%3]
 		check(t, u.Node(region).Stop())
@@ -72,6 +65,24 @@ func TestRollingUpgradeAndRestore(t *testing.T) {
 	u.checkReads("west")
 }
 
+func startRelease(t *testing.T) *upgrade {
+	u := &upgrade{t: t, dir: t.TempDir(), disks: map[string]string{}}
+	u.install(*released)
+	var err error
+	u.Cluster, err = clusterlab.New(t.Context(), clusterlab.Options{Loggia: u.link(), Dir: u.dir, Regions: regions})
+	check(t, err)
+	t.Cleanup(func() { check(t, u.Close()) })
+	return u
+}
+
+func (u *upgrade) link() string { return filepath.Join(u.dir, "loggia") }
+
+// install selects the binary of the nodes that start from now on.
+func (u *upgrade) install(binary string) {
+	check(u.t, os.RemoveAll(u.link()))
+	check(u.t, os.Symlink(binary, u.link()))
+}
+
 func (u *upgrade) start(region string) {
 	check(u.t, u.Start(u.t.Context(), region))
 	check(u.t, u.WaitReady(u.t.Context(), region))
@@ -88,11 +99,17 @@ func (u *upgrade) run(cli, region, line string) string {
 	return output(u.t, u.command(cli, region, line))
 }
 
-// publish adds a version with shared data, data of its own and a hole.
-func (u *upgrade) publish(cli, region, wait string) {
-	disk, serial := make([]byte, 2<<20), len(u.disks)+1
+// newDisk returns a disk with shared data, data of its own and a hole.
+func newDisk(serial int) []byte {
+	disk := make([]byte, 2<<20)
 	_, _ = io.ReadFull(disks.Stream(0), disk[:512<<10])
 	_, _ = io.ReadFull(disks.Stream(uint64(serial)), disk[512<<10:1<<20])
+	return disk
+}
+
+func (u *upgrade) publish(cli, region, wait string) {
+	serial := len(u.disks) + 1
+	disk := newDisk(serial)
 	file, version := filepath.Join(u.dir, "disk.raw"), fmt.Sprint("g/i/1.0.", serial)
 	check(u.t, os.WriteFile(file, disk, 0o600))
 	u.run(cli, region, "publish "+file+" "+version+" --regions west,east,south --wait "+wait)
