@@ -41,8 +41,8 @@ func (f *floor) refusal() error {
 	if !f.below() {
 		return nil
 	}
-	message := fmt.Sprintf("the cluster has version %d, and this release serves from version %d. It rises once all members run "+
-		"this release", f.n.clusterVersion(), command.FloorVersion)
+	message := fmt.Sprintf("the cluster has version %d, and this release serves from version %d. The version rises once "+
+		"all members run this release", f.n.clusterVersion(), command.FloorVersion)
 	if awaited, _ := f.awaited.Load().(string); awaited != "" {
 		message += fmt.Sprintf(". Waiting for %s: upgrade and start each, or run `loggia members remove` for one that is lost", awaited)
 	}

@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node"
+	"loggia/node/recovery"
 	"loggia/testing/harness/bubble"
 )
 
@@ -61,7 +62,8 @@ func TestHoldBelowTheFloorIsRefused(t *testing.T) {
 
 			elsewhere := s.options
 			elsewhere.Data = s.path("restored")
-			if _, err := node.Restore(elsewhere, buildVersion, bytes.NewReader(s.read(t, "backup")), s.log); !errors.Is(err, gallery.ErrInvalid) {
+			_, err = node.Restore(elsewhere, buildVersion, bytes.NewReader(s.read(t, "backup")), s.log, recovery.RestoreOptions{})
+			if !errors.Is(err, gallery.ErrInvalid) {
 				t.Errorf("restore: %v", err)
 			}
 
