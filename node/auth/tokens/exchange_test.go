@@ -76,6 +76,7 @@ func (p *provider) token(t *testing.T, change func(map[string]any)) string {
 func exchangeRig(t *testing.T) (*rig, *provider) {
 	t.Helper()
 	r, p := newRig(t), newProvider(t)
+	r.o.Reports = &leaderless{}
 	r.rows.issuers = []*gallery.Issuer{p.row()}
 	r.rows.principals = append(r.rows.principals,
 		&gallery.Principal{ID: "00000000-0000-4000-8000-0000000000a1", Tenant: tenantID, Kind: gallery.KindUser, Name: "Alice", External: &gallery.ExternalIdentity{Issuer: issuerID, Subject: "alice"}},
