@@ -95,16 +95,3 @@ func (k *Kind) New(p v1.Problem, keys ...string) v1.Problem {
 	p.ID = hex.EncodeToString(sum[:8])
 	return p
 }
-
-// withKind completes a problem from a release without the registry.
-func withKind(p v1.Problem) v1.Problem {
-	if p.ID != "" {
-		return p
-	}
-	for _, k := range registry {
-		if k.Check == p.Check && k.Severity == p.Severity {
-			return k.New(p)
-		}
-	}
-	return p
-}

@@ -144,9 +144,6 @@ func (m *Monitor) send(ctx context.Context, own []v1.Problem) {
 
 // Receive replaces the problems of another node.
 func (m *Monitor) Receive(from gallery.NodeID, problems []v1.Problem) {
-	for i, p := range problems {
-		problems[i] = withKind(p)
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.reports[from] = report{problems, time.Now()}
@@ -164,9 +161,8 @@ func (m *Monitor) merge(own, members, cluster []v1.Problem) []v1.Problem {
 	maps.DeleteFunc(m.reports, func(_ gallery.NodeID, r report) bool { return time.Since(r.received) > reportLifetime })
 	all := slices.Clone(own)
 	for _, id := range slices.Sorted(maps.Keys(m.reports)) {
-		earlier := all // the uploads that an earlier release reports for one store have the same ID
 		for _, p := range m.reports[id].problems {
-			if !slices.ContainsFunc(earlier, func(listed v1.Problem) bool { return listed.ID == p.ID }) {
+			if !slices.ContainsFunc(all, func(listed v1.Problem) bool { return listed.ID == p.ID }) {
 				all = append(all, p)
 			}
 		}

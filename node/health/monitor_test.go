@@ -56,8 +56,7 @@ func TestProblemsOfOtherNodes(t *testing.T) {
 			hosts := HostsFailed.New(v1.Problem{})
 			m := New(Options{Local: []Source{&list{[]v1.Problem{shared}}}, Cluster: &list{[]v1.Problem{hosts, hosts}}, Raft: leader,
 				Members: &list{}, Log: slog.New(slog.DiscardHandler)})
-			m.Receive("earlier release", []v1.Problem{{Severity: warning, Check: shared.Check, Subject: shared.Subject},
-				{Severity: failed, Check: "follower"}})
+			m.Receive("other", []v1.Problem{shared, FollowerStalled.New(v1.Problem{})})
 			if got := m.Problems(); len(got) != 4 || got[0].Code != FollowerStalled.Code {
 				t.Errorf("%+v", got)
 			}
