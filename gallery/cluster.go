@@ -41,8 +41,8 @@ type Cluster struct {
 	// Dismissed lists the stores for which an operator has chosen to discard the changes that the last recovery lost.
 	// Their catalog entries from before the recovery are no longer reported as changes.
 	Dismissed []StoreID `cbor:"22,keyasint,omitempty" since:"16"`
-	// FormerSecrets has a keyed hash of each cluster secret that was replaced, oldest first and up to MaxLineage. With
-	// them, the cluster proves to the holders of those secrets that it has succeeded them.
+	// FormerSecrets has a keyed hash of each cluster secret that was replaced, oldest first and up to MaxLineage.
+	// Nodes use only whether it is empty.
 	FormerSecrets []digest.Digest `cbor:"23,keyasint,omitempty" since:"18"`
 	// Marks lists the start of each Raft term that had a command, oldest first and up to MaxHistoryMarks.
 	Marks []HistoryMark `cbor:"30,keyasint,omitempty" json:"-" since:"17"`
