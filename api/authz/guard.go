@@ -59,6 +59,9 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 		}
 		if err == nil {
 			r, err = g.admit(rule, names, r)
+			if rule.Optional && errors.Is(err, gallery.ErrForbidden) {
+				audit.Committed(r.Context())
+			}
 		}
 		if err == nil { // only after the permission check, since it reveals the gallery's group
 			err = names.CheckGroup(r.PathValue("g"))

@@ -20,6 +20,9 @@ type Rule struct {
 	Shared bool
 	// NoChange keeps a request out of the activity log's writes although its action is a write, as for a dry run.
 	NoChange bool
+	// Optional marks a read that other commands try first, and do without if the caller has no role for it. That refusal is
+	// no sign of misuse, so the activity log leaves it out.
+	Optional bool
 	// Filtered also admits a caller who has the action only below the scope. The handler must pass its rows to Readable.
 	Filtered bool
 	// Hosts admits the credential of a host, which all other routes refuse. The action is still checked.

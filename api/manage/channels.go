@@ -14,7 +14,7 @@ import (
 type ChannelService interface {
 	Channels(context.Context, gallery.ImageRef) ([]v1.Channel, error)
 	Channel(context.Context, resource.ChannelRef) (v1.Channel, error)
-	ChannelHistory(context.Context, resource.ChannelRef) ([]gallery.ChannelMove, error)
+	ChannelHistory(ctx context.Context, ref resource.ChannelRef, rollouts bool) ([]gallery.ChannelMove, error)
 	SetChannel(context.Context, resource.ChannelRef, resource.Write, v1.ChannelRequest) (v1.Channel, error)
 	RollbackChannel(context.Context, resource.ChannelRef, resource.Write, v1.ChannelRollback) (v1.Channel, error)
 	DeleteChannel(context.Context, resource.ChannelRef, resource.Write) error
@@ -59,7 +59,10 @@ func (h *Handler) GetChannel(r *http.Request) (v1.Channel, error) {
 
 // GetChannelHistory serves GET .../channels/{channel}/history.
 func (h *Handler) GetChannelHistory(r *http.Request) (v1.List[v1.ChannelMove], error) {
-	return get(r, channelRef, h.s.Galleries.ChannelHistory, func(moves []gallery.ChannelMove) v1.List[v1.ChannelMove] {
+	history := func(ctx context.Context, ref resource.ChannelRef) ([]gallery.ChannelMove, error) {
+		return h.s.Galleries.ChannelHistory(ctx, ref, r.URL.Query().Get("rollouts") == "true")
+	}
+	return get(r, channelRef, history, func(moves []gallery.ChannelMove) v1.List[v1.ChannelMove] {
 		return list(each(moves, func(m gallery.ChannelMove) v1.ChannelMove {
 			return v1.ChannelMove{
 				Action:  string(m.Action),
@@ -67,6 +70,9 @@ func (h *Handler) GetChannelHistory(r *http.Request) (v1.List[v1.ChannelMove], e
 				Regions: regionStrings(m.Regions),
 				Time:    m.Time,
 				By:      m.By,
+				ByName:  m.ByName,
+				Reason:  m.Reason,
+				Cause:   string(m.Cause),
 			}
 		}))
 	})

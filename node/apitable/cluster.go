@@ -521,14 +521,15 @@ func (h Handlers) status() []Route {
 			Handler: custom(h.Metrics, nil, nil),
 		},
 		{
-			Pattern: "GET /v1/status",
-			ID:      "getStatus",
-			Summary: "Get the cluster's status",
-			Mode:    Local,
-			Action:  statusType + "/read",
-			At:      authz.Root,
-			Params:  "status.versions gallery image region status.state status.limit status.after status.problems",
-			Handler: custom(h.Status.GetStatus, nil, v1.Status{}),
+			Pattern:  "GET /v1/status",
+			ID:       "getStatus",
+			Summary:  "Get the cluster's status",
+			Mode:     Local,
+			Action:   statusType + "/read",
+			At:       authz.Root,
+			Optional: true, // publish reads the regions
+			Params:   "status.versions gallery image region status.state status.limit status.after status.problems",
+			Handler:  custom(h.Status.GetStatus, nil, v1.Status{}),
 		},
 		{
 			Pattern: "GET /v1/region-links",

@@ -510,6 +510,7 @@ func (h Handlers) channels() []Route {
 			Mode:    Read,
 			Action:  versionsType + "/read",
 			At:      authz.Channel,
+			Params:  "rollouts",
 			Handler: jsonOut(h.Manage.GetChannelHistory),
 		},
 		{

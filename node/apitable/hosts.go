@@ -121,13 +121,14 @@ func (h Handlers) hosts() []Route {
 			Handler: jsonOut(h.Manage.CountImageHolders),
 		},
 		{
-			Pattern: "GET " + versionPath + "/hosts",
-			ID:      "countVersionHolders",
-			Summary: "Count the hosts that hold a version",
-			Mode:    Read,
-			Action:  versionsType + "/read",
-			At:      authz.Version,
-			Handler: jsonOut(h.Manage.CountVersionHolders),
+			Pattern:  "GET " + versionPath + "/hosts",
+			ID:       "countVersionHolders",
+			Summary:  "Count the hosts that hold a version",
+			Mode:     Read,
+			Action:   versionsType + "/read",
+			At:       authz.Version,
+			Optional: true, // channel set warns of failing hosts
+			Handler:  jsonOut(h.Manage.CountVersionHolders),
 		},
 	}
 }
@@ -200,7 +201,7 @@ func (h Handlers) rollouts() []Route {
 			Mode:    Write,
 			Action:  channelsType + "/write",
 			At:      authz.Channel,
-			Params:  "ifMatch",
+			Params:  "ifMatch reason",
 			Handler: jsonOut(h.Manage.AbortRollout),
 		},
 	}

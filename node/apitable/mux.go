@@ -66,6 +66,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 			At:       route.At,
 			Shared:   route.Shared,
 			NoChange: route.NoChange,
+			Optional: route.Optional,
 			Filtered: route.Filtered,
 			Hosts:    slices.Contains(openToHosts, route.ID),
 		}, h)

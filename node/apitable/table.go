@@ -20,11 +20,12 @@ type Route struct {
 	Mode    Mode
 	Auth    Auth
 
-	// The caller needs the permission Action at the scope At. These five fields are documented in authz.Rule.
+	// The caller needs the permission Action at the scope At. These six fields are documented in authz.Rule.
 	Action   string
 	At       authz.Scope
 	Shared   bool
 	NoChange bool
+	Optional bool
 	Filtered bool
 
 	// Params lists keys of Parameters, separated by spaces. Some parameters are implied and need not be listed: path

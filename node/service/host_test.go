@@ -325,7 +325,7 @@ func TestHostsUnderLocksAndInTheActivityLog(t *testing.T) {
 			logged = append(logged, strings.TrimSpace(strings.TrimPrefix(e.Operation, gallery.HostType)+" "+e.Note))
 		}
 	}
-	if want := []string{"/write scope [g]", "/rotate/action", "/delete"}; !slices.Equal(logged, want) || f.Machine.View().HostStatus(host.Ref) != nil {
+	if want := []string{"/write create: scope [g]", "/rotate/action", "/delete"}; !slices.Equal(logged, want) || f.Machine.View().HostStatus(host.Ref) != nil {
 		t.Errorf("logged %q, want %q and no status", logged, want)
 	}
 }

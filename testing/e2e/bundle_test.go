@@ -57,7 +57,7 @@ func TestBundles(t *testing.T) {
 	hq.ok(t, "gallery", "create", "golden")
 	hq.ok(t, "image", "create", "golden/os", "--architecture", "Arm64")
 	hq.ok(t, "publish", old, "golden/os/1.0.0")
-	hq.ok(t, "publish", next, "golden/os/1.1.0", "--data-disk", "2="+data, "--tag", "build=7,stage=test", "--sha256")
+	hq.ok(t, "publish", next, "golden/os/1.1.0", "--data-disk", "2="+data, "--tag", "build=7", "--tag", "stage=test", "--sha256")
 	hq.ok(t, "sign", "golden/os/1.1.0", "--key", key)
 	full, update := at("full.bundle"), at("update.bundle")
 	hq.ok(t, "bundle", "create", "golden/os/1.1.0", "-o", full)

@@ -22,11 +22,8 @@ export function changedTags(text, stored, noun = 'tag') {
   }));
 }
 
-/** The CLI reads the values of --tag and --label as CSV. @param {string} text */
-export const csvLines = (text) => tagLines(text).map((line) => (/[",]/.test(line) ? `"${line.replaceAll('"', '""')}"` : line));
-
 /** @param {string} text @param {Tags} [stored] */
 export function tagFlags(text, stored) {
-  const tags = csvLines(text);
+  const tags = tagLines(text);
   return tags.length || !lines(stored).length ? tags.map((tag) => `--tag=${tag}`) : ['--tag='];
 }

@@ -16,6 +16,8 @@ export default async function activity() {
   const since = hours > 0 ? new Date(Date.now() - hours * 3_600_000).toISOString() : '';
   /** @type {List<ActivityEvent> & {next?: number}} */
   const { value, next } = await v1('/activity', { params: { ...filters, since, before: param('before'), limit: 50 } });
+  // The log has the order of arrival, and nodes report downloads and denied requests a little later.
+  const events = (value ?? []).sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
   const controls = [
     filterMenu('Period', 'hours', [['', 'Any time'], ['1', 'Last hour'], ['24', 'Last day'], ['168', 'Last 7 days'], ['720', 'Last 30 days']]),
     filterMenu('Category', 'category',
@@ -32,7 +34,7 @@ export default async function activity() {
         ? [`Events of ${scopeName(filters.scope)}. `, link(withParams({ scope: '', before: '' }), 'Show all resources')]
         : 'Changes, downloads and denied requests in all subscriptions that you can read.'),
       card('Events', controls,
-        table('Events', ['Time', 'Operation', 'Resource', 'Caller', 'Status'], (value ?? []).map(eventRow),
+        table('Events', ['Time', 'Operation', 'Resource', 'Caller', 'Status'], events.map(eventRow),
           empty('No events on this page', next ? 'Older events may match.' : 'Remove a filter or choose a longer period.')),
         (next || param('before')) && h('nav.pager', { 'aria-label': 'Pages' },
           param('before') && link(withParams({ before: '' }), 'Newest'), next && link(withParams({ before: next }), 'Older')),
@@ -53,15 +55,26 @@ function eventRow({ operation, resourceId, status, ...event }) {
   ];
 }
 
+/** Operations whose names are not a type and a verb. @type {Record<string, string>} */
+const OPERATIONS = {
+  'Loggia.Identity/authenticate/action': 'Log in',
+  'Loggia.Cluster/backups/action': 'Back up or recover',
+  'Loggia.Cluster/activity/drop/action': 'Requests left out of the log',
+  'Loggia.Fleet/hosts/switch/action': 'Host switched',
+  'Microsoft.Insights/eventtypes/values/read': 'Read activity log',
+};
+
 /** Azure has one operation for creating and editing; the note tells them apart. @param {string} operation */
-function describe(operation, note = '') {
+function describe(operation, fullNote = '') {
+  const note = fullNote.replace(/^.*?(?=reason: |$)/s, (details) => details.replace(/(") \([0-9a-f-]{36}\)|; disk [0-9a-f]{64}/g, '$1'));
+  if (OPERATIONS[operation]) return [OPERATIONS[operation], detail(note)];
   const [type, verb] = operation.replace(/\/action$/, '').split('/').slice(-2);
   const [, step] = /(?:^|; )rollout of \S+ (started|paused|halted|promoted|resumed|aborted)/.exec(note) ?? [];
   if (type === 'channels' && step) return [`Rollout ${step}`, detail(note)];
-  const [, noted, rest] = /^(publish|create|edit|restore)\b[:;]? ?(.*)$/s.exec(note) ?? [];
+  const [, noted, rest] = /^(publish|create|edit|restore|disable|enable)\b[:;]? ?(.*)$/s.exec(note) ?? [];
   const action = verb === 'write' && noted ? noted : type === 'versions' && verb === 'read' ? 'download' : verb;
-  const noun = type.replace(/ies$/, 'y').replace(/s$/, '');
-  const text = verb && `${words(action)}${/[A-Z]/.test(action) ? ' for' : ''} ${words(noun)}`;
+  const noun = type.includes('.') ? '' : type.replace(/ies$/, 'y').replace(/([^s])s$/, '$1'); // a provider's name has a dot
+  const text = verb && `${words(action)}${noun && /[A-Z]/.test(action) ? ' for' : ''} ${words(noun)}`.trim();
   return [text ? text[0].toUpperCase() + text.slice(1) : operation, detail(action === noted ? rest : note)];
 }
 

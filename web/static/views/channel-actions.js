@@ -126,15 +126,18 @@ export function rollBack(channel) {
 }
 
 /** @type {Record<string, string>} */
-const MOVES = { set: 'Promoted', rollback: 'Rolled back from', revoke: 'Left the revoked', unrevoke: 'Revocation undone for' };
+const MOVES = { set: 'Promoted', rollback: 'Rolled back from', revoke: 'Left the revoked', unrevoke: 'Revocation undone for',
+  start: 'Started the rollout of', halt: 'Halted the rollout of', abort: 'Aborted the rollout of' };
 
 /** @param {Channel} channel */
 export async function showHistory(channel) {
   /** @type {ChannelMove[]} */
-  const moves = await v1List(`${channelPath(channel)}/history`);
+  const moves = await v1List(`${channelPath(channel)}/history`, { rollouts: 'true' });
   inform(`History of ${channelName(channel)}`, table('Moves', ['Move', 'Regions', 'Time'], moves.map((move) => [
-    prose(`${MOVES[move.action] ?? move.action} ${move.version}`), prose(move.regions ? nameList(move.regions, 3) : 'All'),
-    [time(move.time), move.by && detail(`by ${move.by}`)],
+    [prose(`${MOVES[move.action] ?? move.action} ${move.version}${move.cause && move.cause !== 'request' ? ` (${move.cause})` : ''}`),
+      detail(move.reason)],
+    prose(move.regions ? nameList(move.regions, 3) : 'All'),
+    [time(move.time), move.by && detail(`by ${move.byName ?? move.by}`)],
   ])));
 }
 

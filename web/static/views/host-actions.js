@@ -3,12 +3,12 @@ import { confirmAction } from '../lib/dialog.js';
 import { versionField } from '../lib/forms.js';
 import { hostPath, href, navigate } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { changedTags, csvLines, tagLines, tagsField } from '../lib/tags.js';
+import { changedTags, tagLines, tagsField } from '../lib/tags.js';
 
 export const HOSTS = 'Loggia.Fleet/hosts';
 
 /** @param {string} text */
-export const labelFlags = (text) => csvLines(text).map((label) => `--label=${label}`);
+export const labelFlags = (text) => tagLines(text).map((label) => `--label=${label}`);
 
 /** @param {Host} host */
 export function editLabels({ name, labels = {}, etag }) {

@@ -36,7 +36,7 @@ export default async function versionView(...names) {
       breadcrumbs(version.gallery, version.image, version.name),
       heading(`${version.image} ${version.name}`, badges(version, signatures, locks), versionActions(version, replicas, can)),
       version.revocation && notice('bad', 'This version is revoked', version.revocation.reason,
-        detail(`By ${version.revocation.by ?? 'an owner'}, `, time(version.revocation.time), '. All downloads are refused; the data is kept.')),
+        detail(`By ${version.revocation.byName ?? version.revocation.by ?? 'an owner'}, `, time(version.revocation.time), '. All downloads are refused; the data is kept.')),
       results,
       importing && notice('info', `A node in ${version.location} is downloading and decoding the image`, 'You can leave this page.',
         status.imports?.map(importView)),
@@ -44,7 +44,7 @@ export default async function versionView(...names) {
       status.outage && !version.revocation && outageNotice(status.outage),
       version.quarantine && notice('bad', 'An operator has hidden this version from the community', version.quarantine.details),
       facts({
-        'Published': time(version.published),
+        'Published': [time(version.published), version.publishedBy && ` by ${version.publishedByName ?? version.publishedBy}`],
         'Home region': version.location,
         'End of life': version.endOfLifeDate?.slice(0, 10),
         'Encryption set': lastSegment(version.encryptionSet),

@@ -22,7 +22,6 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/internal/progress"
-	"loggia/internal/textinput"
 )
 
 const (
@@ -36,12 +35,13 @@ func Activity(env *cli.Env) *cobra.Command {
 		Short:   "Show who changed or downloaded what",
 		GroupID: cli.GroupAccess,
 		Long: `Show the newest events of the activity log that you may read, oldest first.
-The log has the writes, denied requests and downloads of the last 90 days.
+The log has the writes, denied requests, downloads, alerts and switches of hosts of the last 400 days.
 
 A subscription or resource group from the environment or the context narrows the result. Backups, tokens and
 principals lie outside subscriptions; --scope / includes them.`,
 		Args: cobra.MaximumNArgs(1),
 		Example: `  loggia activity prod/debian --since 7d
+  loggia activity prod/debian/stable
   loggia activity --category Security --follow`,
 	}
 
@@ -60,7 +60,8 @@ principals lie outside subscriptions; --scope / includes them.`,
 	wide := f.Bool("wide", false, "print each event on one line, with full operation names and ids")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		err := cmp.Or(parsePastTime("since", *since, &q.Since), parsePastTime("until", *until, &q.Until),
+		err := cmp.Or(input.ParsePastTime("since", *since, &q.Since),
+			input.ParsePastTime("until", *until, &q.Until),
 			input.CheckChoice("status", q.Status, gallery.EventSucceeded, gallery.EventFailed, gallery.EventAccepted),
 			input.CheckChoice("category", q.Category, gallery.EventCategories()...))
 		switch {
@@ -95,20 +96,6 @@ principals lie outside subscriptions; --scope / includes them.`,
 
 	cmd.AddCommand(activityVerify(env), activityExportCommand(env))
 	return cmd
-}
-
-func parsePastTime(flag, text string, into *time.Time) (err error) {
-	if text == "" {
-		return nil
-	}
-	if age, err := textinput.ParseDuration(text); err == nil && age >= 0 {
-		*into = time.Now().Add(-age)
-		return nil
-	}
-	if *into, err = input.ParseDate(text); err != nil {
-		return clierr.Usagef("--%s: %.64q: must be an age such as 7d, a date or an RFC 3339 time", flag, text)
-	}
-	return nil
 }
 
 // newestEvents returns the last q.Limit events, oldest first, and the head of the log when it started. Next is set only if

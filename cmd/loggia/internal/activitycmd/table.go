@@ -67,15 +67,26 @@ func (l eventLayout) table(events []gallery.Event) output.Table {
 		if e.Count > 1 {
 			notes = append(notes, fmt.Sprintf("%d requests", e.Count))
 		}
-		if strings.HasPrefix(e.Note, "reason: ") { // free text
-			notes = append(notes, e.Note)
-		} else if e.Note != "" {
-			notes = append(notes, l.withNames(e.Note))
+		if e.Note != "" {
+			notes = append(notes, l.shortNote(e.Note))
 		}
 		t.Add(printable.Time(e.Time), l.withNames(cmp.Or(e.CallerName, e.Caller, "-")), printable.Dash(e.Address), shortOperation(e),
 			l.withNames(eventResource(e.Resource)), e.Status, printable.Dash(strings.Join(notes, "; ")))
 	}
 	return t
+}
+
+// exactDetails matches what only programs need in a note: the id after a name, and the root of a disk.
+var exactDetails = regexp.MustCompile(`(") \([0-9a-f-]{36}\)|; disk [0-9a-f]{64}`)
+
+// shortNote shortens the ids in a note. It keeps a reason as it is, which is free text and comes last.
+func (l eventLayout) shortNote(note string) string {
+	details, reason, hasReason := strings.Cut(note, "reason: ")
+	details = l.withNames(exactDetails.ReplaceAllString(details, "$1"))
+	if hasReason {
+		return details + "reason: " + reason
+	}
+	return details
 }
 
 // shortOperation keeps the innermost resource type and the verb, such as versions/revoke.

@@ -33,6 +33,10 @@ func TestActivityFitsItsWidth(t *testing.T) {
 	if got := render(assignment); !strings.Contains(got, "role Reader, principal alice") {
 		t.Errorf("no names:\n%s", got)
 	}
+	named := `role "Reader" (` + reader + `), principal "bob" (` + alice + `), scope g; disk ` + strings.Repeat("0", 64) + "; reason: " + alice
+	if got, want := layout.shortNote(named), `role "Reader", principal "bob", scope g; reason: `+alice; got != want {
+		t.Errorf("got the note %q, want %q", got, want)
+	}
 	long := gallery.Event{Operation: "Microsoft.Compute/galleries/images/versions/revoke/action", Status: "Failed", Code: "Forbidden",
 		Resource: g + "/images/" + strings.Repeat("Z", 80) + "/versions/1.0.0", Count: 3,
 		Origin: gallery.Origin{CallerName: strings.Repeat("ü", 90), Address: "2001:db8:1111:2222:3333:4444:5555:6666",

@@ -164,7 +164,7 @@ for replication. A missing gallery or application is created. Run the same comma
 	f.StringSliceVar(&o.Regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the connected node's region)")
 	f.StringVar(&o.Wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
-	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
+	f.StringArrayVar(&o.Tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&o.Exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.BoolVar(&o.Fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
 	input.AddForceReadFlag(cmd, &o.files)

@@ -99,7 +99,7 @@ The exit code is 0 for a pass and 9 for a failure. Any other code means that the
 	f.StringVar(&b.networkCard, "network-card", "",
 		"virtio, e1000, e1000e, rtl8139 or vmxnet3 (default: that of the agent's driver, or virtio, or e1000e for Windows)")
 	f.StringVar(&b.mac, "mac", "", "MAC address of the network card (default: a random one)")
-	f.StringSliceVar(&b.dataDisks, "data-disk", nil, "data disk of a FILE, as LUN=FILE (repeatable)")
+	f.StringArrayVar(&b.dataDisks, "data-disk", nil, "data disk of a FILE, as LUN=FILE (repeatable)")
 	input.AddImageFlags(cmd, &b.image)
 	addCacheFlags(cmd, &b.cacheDir, &b.cacheSize)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -40,7 +40,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 	f := cmd.Flags()
 	o.AddFlags(cmd)
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
-	f.StringSliceVar(&o.Tag, "tag", nil, "add or replace a tag, as KEY=VALUE")
+	f.StringArrayVar(&o.Tag, "tag", nil, "add or replace a tag, as KEY=VALUE")
 	f.StringVar(&o.Priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that holds the bundle's base (default: search the image, and the base's name)")
 	f.BoolVar(&dropSignatures, "drop-signatures", false, "do not attach the signatures; needed to change a signed version's number")

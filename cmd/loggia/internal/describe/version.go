@@ -155,6 +155,11 @@ func ShowVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n [
 	return ui.PrintTable(t)
 }
 
+// TimeAndAuthor says when and by whom something was done. It shows the author's id only if the name is unknown.
+func TimeAndAuthor(t time.Time, name, id string) string {
+	return strings.TrimSuffix(printable.Time(t)+" by "+cmp.Or(name, id), " by ")
+}
+
 func versionDetails(v v1.Version) (t output.Table) {
 	t.Detail("Version", VersionName(v))
 	v.State = StateWithOutage(v.State, v.Outage)
@@ -163,7 +168,10 @@ func versionDetails(v v1.Version) (t output.Table) {
 		t.Detail("Outage", o.Cause, "the version is "+ServedBy(o))
 	}
 
-	t.Detail("Published", printable.Time(v.Published))
+	t.Detail("Published", TimeAndAuthor(v.Published, v.PublishedByName, v.PublishedBy))
+	if r := v.Revocation; r != nil && r.By != "" {
+		t.Detail("Revoked", TimeAndAuthor(r.Time, r.ByName, r.By))
+	}
 	t.Detail("Home region", v.Location)
 	t.Detail("Regions", strings.ReplaceAll(TargetText(v.TargetRegions), ",", ", "))
 	latest := cmp.Or(strings.Join(v.LatestIn, ", "), "no region")

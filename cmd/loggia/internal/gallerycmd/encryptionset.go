@@ -48,7 +48,7 @@ func encryptionSetCreate(env *cli.Env) *cobra.Command {
 	key := f.String("key", "", "name of the key in each region's key provider (default: NAME)")
 	f.StringVar(&set.Location, "location", "", "region that generates the data key (default: the region of the node)")
 	f.BoolVar(&set.Properties.AutoRotate, "auto-rotate", false, "rewrap whenever a provider has a newer key version")
-	tag := f.StringSlice("tag", nil, "tag as KEY=VALUE; may be repeated")
+	tag := f.StringArray("tag", nil, "tag as KEY=VALUE; may be repeated")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()

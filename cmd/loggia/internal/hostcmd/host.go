@@ -26,7 +26,8 @@ const scopeHelp = "what the host may read: GALLERY or GALLERY/IMAGE"
 
 func Host(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "host", GroupID: cli.GroupResources, Short: "Manage the hosts that run loggia agent, and see what they hold"}
-	cmd.AddCommand(add(env), joinToken(env), list(env), show(env), update(env), pin(env), unpin(env), retry(env), rotate(env), remove(env))
+	cmd.AddCommand(add(env), joinToken(env), list(env), show(env), history(env), update(env), pin(env), unpin(env), retry(env),
+		rotate(env), remove(env))
 	return cmd
 }
 
@@ -42,7 +43,7 @@ pass the file to loggia agent. The credential is shown once; it reads the scope 
 	}
 
 	scope := cmd.Flags().StringSlice("scope", nil, scopeHelp+input.RequiredSuffix)
-	cmd.Flags().StringSlice("label", nil, "KEY=VALUE, by which host list and wait select hosts")
+	cmd.Flags().StringArray("label", nil, "KEY=VALUE, by which host list and wait select hosts")
 	addPlacementFlags(cmd)
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -84,7 +85,7 @@ func update(env *cli.Env) *cobra.Command {
 	cmd := named(env, "update", "Change a host's scope, labels or addresses", " --label ring=canary")
 	f := cmd.Flags()
 	scope := f.StringSlice("scope", nil, "replace "+scopeHelp)
-	f.StringSlice("label", nil, "KEY=VALUE; sets this label and keeps the others")
+	f.StringArray("label", nil, "KEY=VALUE; sets this label and keeps the others")
 	dropped := f.StringSlice("remove-label", nil, "KEY; removes this label")
 	addAddressFlag(cmd, `; "" selects the nodes' again`)
 

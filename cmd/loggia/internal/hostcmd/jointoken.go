@@ -32,7 +32,7 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 
 	f := cmd.Flags()
 	f.StringSliceVar(&r.Scope, "scope", nil, scopeHelp+input.RequiredSuffix)
-	f.StringSlice("label", nil, "KEY=VALUE, for each host that joins")
+	f.StringArray("label", nil, "KEY=VALUE, for each host that joins")
 	f.IntVar(&r.Uses, "uses", 1, "how many hosts may join")
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token, at most 365d")
 	ca := f.String("agent-ca", "", `file with the CA of a load balancer, or "system" for a public one (default: --cacert)`)

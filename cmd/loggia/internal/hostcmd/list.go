@@ -42,7 +42,7 @@ that have used the nodes of another region for 10 minutes. A note marks an agent
 before the node's.`,
 		Example: "  loggia host list golden/debian/stable --label site=berlin\n  loggia host list --state failed",
 	}
-	cmd.Flags().StringSlice("label", nil, "only hosts with this KEY=VALUE")
+	cmd.Flags().StringArray("label", nil, "only hosts with this KEY=VALUE")
 	state := cmd.Flags().String("state", "", "only this state: "+strings.Join(complete.HostStates, ", "))
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		labels, err := input.Labels(cmd, "label")

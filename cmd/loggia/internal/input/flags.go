@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/internal/clierr"
+	"loggia/internal/textinput"
 )
 
 // RequiredSuffix ends the help of a flag that must be given. Package root enforces it.
@@ -53,6 +54,21 @@ func ChangedEndOfLife(cmd *cobra.Command) (*time.Time, error) {
 	return &end, err
 }
 
+// ParsePastTime reads an age, a date or a time. An empty text leaves into unchanged.
+func ParsePastTime(flag, text string, into *time.Time) (err error) {
+	if text == "" {
+		return nil
+	}
+	if age, err := textinput.ParseDuration(text); err == nil && age >= 0 {
+		*into = time.Now().Add(-age)
+		return nil
+	}
+	if *into, err = ParseDate(text); err != nil {
+		return clierr.Usagef("--%s: %.64q: must be an age such as 7d, a date or an RFC 3339 time", flag, text)
+	}
+	return nil
+}
+
 // CheckChoice accepts an empty value or one of the choices, in any case.
 func CheckChoice(flag, value string, choices ...string) error {
 	if value == "" || slices.ContainsFunc(choices, func(c string) bool { return strings.EqualFold(c, value) }) {
@@ -64,20 +80,16 @@ func CheckChoice(flag, value string, choices ...string) error {
 // AddTagFlags is for commands that can change an existing resource. Those that only create take just --tag.
 func AddTagFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSlice("tag", nil, `KEY=VALUE; replaces all tags, and "" removes them`)
-	f.StringSlice("add-tag", nil, "KEY=VALUE; sets this tag and keeps the others")
+	f.StringArray("tag", nil, `KEY=VALUE; replaces all tags, and "" removes them`)
+	f.StringArray("add-tag", nil, "KEY=VALUE; sets this tag and keeps the others")
 	f.StringSlice("remove-tag", nil, "KEY; removes this tag, if it is set, and keeps the others")
 }
 
 // TagEdit reads the flags of AddTagFlags.
 func TagEdit(cmd *cobra.Command) (edit TagChange, _ error) {
-	values := func(flag string) []string {
-		list, _ := cmd.Flags().GetStringSlice(flag) // defined by AddTagFlags
-		return list
-	}
-	replace, replaceErr := ParseTags(values("tag"))
-	add, addErr := parseTagFlag("--add-tag", values("add-tag"))
-	edit.Add, edit.Remove = add, values("remove-tag")
+	replace, replaceErr := ParseTags(slices.DeleteFunc(values(cmd, "tag"), func(tag string) bool { return tag == "" }))
+	add, addErr := parseTagFlag("--add-tag", values(cmd, "add-tag"))
+	edit.Add, edit.Remove = add, values(cmd, "remove-tag")
 	if cmd.Flags().Changed("tag") {
 		edit.Replace = &replace
 	}
@@ -119,7 +131,7 @@ func parseTagFlag(flag string, list []string) (map[string]string, error) {
 
 // Labels reads a flag of KEY=VALUE pairs that select or describe hosts.
 func Labels(cmd *cobra.Command, flag string) (map[string]string, error) {
-	list, _ := cmd.Flags().GetStringSlice(flag) // defined by the caller
+	list := splitPairs(values(cmd, flag), nextLabel)
 	labels, err := parseTagFlag("--"+flag, list)
 	if err == nil && len(labels) < len(list) {
 		err = clierr.Usagef("--%s %q: a host has one value for each key", flag, strings.Join(list, ","))

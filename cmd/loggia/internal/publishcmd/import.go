@@ -53,7 +53,7 @@ downloads nothing.`,
 	f.BoolVar(&o.fromDescriptor, "from-descriptor", false, fromDescriptorHelp)
 	o.AddFlags(cmd)
 	f.StringVar(&o.Location, "location", "", "home region, which downloads the image (default: the connected node's region)")
-	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
+	f.StringArrayVar(&o.Tag, "tag", nil, "KEY=VALUE")
 	f.StringVar(&o.Priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := param.SplitName(args[1], 3)
@@ -163,7 +163,7 @@ and no channel was rolled back from it.`,
 	f := cmd.Flags()
 	o.AddFlags(cmd)
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
-	f.StringSliceVar(&o.Tag, "tag", nil, "tag as KEY=VALUE")
+	f.StringArrayVar(&o.Tag, "tag", nil, "tag as KEY=VALUE")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := param.SplitName(args[1], 3)

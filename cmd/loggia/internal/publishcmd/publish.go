@@ -82,12 +82,12 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	}
 	f := cmd.Flags()
 	o.AddFlags(cmd)
-	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
+	f.StringArrayVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
 	input.AddImageFlags(cmd, &o.image)
 	f.BoolVar(&o.fromDescriptor, "from-descriptor", false, fromDescriptorHelp)
 	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: those that share the most)")
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
-	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
+	f.StringArrayVar(&o.Tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&o.withSHA256, "sha256", false, "also compute and store the SHA-256 of each raw disk (slower)")
 	f.StringVar(&o.Priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	f.BoolVar(&o.dryRun, "dry-run", false, DryRunHelp)
@@ -176,7 +176,7 @@ func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, 
 func OpenSources(ctx context.Context, ui *output.Printer, file string, in imagefile.Input,
 	values []string) ([]publish.Source, error) {
 	var dataDisks []publish.DataDisk
-	for _, item := range values {
+	for _, item := range input.DataDisks(values) {
 		text, path, ok := strings.Cut(item, "=")
 		lun, err := strconv.Atoi(text)
 		if !ok || err != nil || lun < 0 || lun > gallery.MaxLUN {

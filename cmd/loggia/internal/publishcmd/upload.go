@@ -39,7 +39,7 @@ Run the same command again to resume an interrupted upload.`,
 	f.StringVar(&s.OSType, "os-type", "", "Linux or Windows (default: what an OVA declares, or Linux)")
 	f.StringVar(&s.Generation, "hyper-v-generation", "", "Hyper-V generation: V1 or V2 (default: what the image needs, or V2)")
 	input.AddImageFlags(cmd, &flags)
-	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
+	f.StringArrayVar(&tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&fresh, "fresh", false, "start from scratch instead of resuming an interrupted upload")
 	_ = cmd.MarkFlagRequired("name")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

@@ -32,12 +32,16 @@ func Verify(env *cli.Env) *cobra.Command {
 	var disk, region string
 	var check v1.CheckRequest
 	cmd := &cobra.Command{
-		Use:     "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION",
+		Use:     "verify FILE [GALLERY[/IMAGE[/VERSION]]] | --region REGION",
 		Aliases: []string{"scrub"},
-		Short:   "Verify a local image against a version, or scrub a region's stores",
+		Short:   "Verify or identify a local image, or scrub a region's stores",
 		Args:    cobra.MaximumNArgs(2),
-		Long: `With a file, compute its content digest and compare it with the version's. Of a device that is
-larger than the version's disk, only the part that a pull writes is compared.
+		Long: `With a file and a version, compare their content digests. Of a device that is larger than the version's disk, only
+the part that a pull writes is compared.
+
+With only a file, print its digest, which works offline. If a cluster is configured, also name on standard error the
+versions that have this disk, among those of loggia version list, and say if they are revoked. With a gallery or an image,
+search only there, and exit with 9 if no version matches. A disk that was booted has changed, and matches none.
 
 With --region, scrub the region's stores: read every manifest and pack, and report lost, damaged and
 orphaned objects. The exit code is 9 if an object is lost, damaged or unknown. Garbage collection removes
@@ -60,26 +64,12 @@ the exit code still reports what it found.`,
 				return checkRegion(cmd.Context(), env.UI, cl, region, check)
 			})(cmd, args)
 		}
-		if len(args) == 1 {
-			return printRoot(cmd.Context(), env.UI, args[0], flags, disk)
+		if len(args) == 1 || strings.Count(args[1], "/") < 2 {
+			return identify(cmd.Context(), env, args[0], args[1:], flags, disk)
 		}
 		return compare(cmd.Context(), env, args, flags, disk)
 	}
 	return cmd
-}
-
-func printRoot(ctx context.Context, ui *output.Printer, file string, flags imagefile.Input, which string) error {
-	local, err := imagefile.Open(ctx, ui, file, flags, which)
-	if err != nil {
-		return err
-	}
-	defer local.Close()
-	res, err := computeRoot(ctx, ui, local)
-	if err != nil {
-		return err
-	}
-	return ui.Print(map[string]any{"root": res.Root.String(), "size": res.Size, "data": res.Data},
-		output.Table{Rows: [][]string{{res.Root.String(), file}}})
 }
 
 func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) (transfer.Result, error) {

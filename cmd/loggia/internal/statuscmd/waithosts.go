@@ -48,7 +48,7 @@ func (g *hostGoal) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&g.enabled, "hosts", false, "wait until the hosts that follow a channel, or latest, have installed its version")
 	f.StringVar(&g.version, "version", "", "with --hosts: fail unless this is the version that was released for them")
-	f.StringSlice("label", nil, "with --hosts: only hosts with this KEY=VALUE")
+	f.StringArray("label", nil, "with --hosts: only hosts with this KEY=VALUE")
 	f.Float64Var(&g.percent, "percent", 100, "with --hosts: the share of the hosts that is enough")
 	f.IntVar(&g.maxFailed, "max-failed", 0, "with --hosts: fail only if more hosts than this have failed")
 }

@@ -56,6 +56,10 @@ func addChannelETagFlag(cmd *cobra.Command) *client.Precondition {
 	return &p
 }
 
+func addReasonFlag(cmd *cobra.Command, reason *string) {
+	cmd.Flags().StringVar(reason, "reason", "", "why, for the channel's history and the activity log; one line of up to 256 bytes")
+}
+
 func channelSet(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set GALLERY/IMAGE/CHANNEL [VERSION]",
@@ -71,6 +75,7 @@ A move aborts the channel's rollout. Without VERSION, only --require-key and --r
 
 	var request v1.ChannelRequest
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions (default: all)")
+	addReasonFlag(cmd, &request.Reason)
 	keyFile := cmd.Flags().String("require-key", "", "PEM file with the public key that must have signed each version, or none")
 	source := cmd.Flags().String("require-channel", "", "channel that must have served each new version and not rolled it back, or none")
 	precondition := addChannelETagFlag(cmd)
@@ -209,29 +214,40 @@ func channelTable(channels ...v1.Channel) output.Table {
 
 func channelHistory(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:     "history GALLERY/IMAGE/CHANNEL",
-		Short:   "List the recent moves of a channel, newest first",
+		Use:   "history GALLERY/IMAGE/CHANNEL",
+		Short: "List who moved a channel and why, newest first",
+		Long: `List the last 100 moves of a channel, newest first, with the rollouts that were halted or aborted. A rollout that has
+completed is a set by the one who started it. For earlier moves, run loggia activity GALLERY/IMAGE/CHANNEL.`,
 		Args:    cobra.ExactArgs(1),
 		Example: "  loggia channel history prod/debian/stable",
 		RunE: onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
-			moves, err := cl.ChannelHistory(cmd.Context(), n[0], n[1], n[2])
+			moves, err := cl.ChannelHistoryWithRollouts(cmd.Context(), n[0], n[1], n[2])
 			if err != nil {
 				return err
 			}
-			t := output.Table{Head: []string{"TIME", "ACTION", "VERSION", "REGIONS", "BY"}}
-			for _, m := range moves.Value {
-				action, regions := m.Action, strings.Join(m.Regions, ",")
-				if action == string(gallery.ChannelActionRollback) {
-					action += " from"
-				}
-				if regions == "" {
-					regions = "all"
-				}
-				t.Add(printable.Time(m.Time), action, m.Version, regions, printable.Dash(m.By))
-			}
-			return env.UI.Print(moves.Value, t)
+			return env.UI.Print(moves.Value, historyTable(moves.Value))
 		}),
 	}
+}
+
+func historyTable(moves []v1.ChannelMove) output.Table {
+	t := output.Table{Head: []string{"TIME", "ACTION", "VERSION", "REGIONS", "BY", "REASON"}}
+	for _, m := range moves {
+		action := m.Action
+		switch gallery.ChannelAction(action) {
+		case gallery.ChannelActionRollback:
+			action += " from"
+		case gallery.ChannelActionStart, gallery.ChannelActionHalt, gallery.ChannelActionAbort:
+			action += " rollout"
+		}
+		reason := m.Reason
+		if m.Cause != "" && m.Cause != string(gallery.RolloutByRequest) {
+			reason = strings.TrimSpace("(" + m.Cause + ") " + reason)
+		}
+		t.Add(printable.Time(m.Time), action, m.Version, cmp.Or(strings.Join(m.Regions, ","), "all"),
+			cmp.Or(m.ByName, m.By, "-"), printable.Dash(reason))
+	}
+	return t
 }
 
 func channelRollback(env *cli.Env) *cobra.Command {
@@ -251,6 +267,7 @@ until the channel's next move. In scripts, always pass --from, which is safe to 
 	}
 	var request v1.ChannelRollback
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions")
+	addReasonFlag(cmd, &request.Reason)
 	precondition := addChannelETagFlag(cmd)
 	from := cmd.Flags().String("from", "", "change nothing unless the channel serves or rolls out this version")
 	output.AddYesFlag(cmd)

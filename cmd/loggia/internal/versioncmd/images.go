@@ -31,6 +31,7 @@ galleries that you may read, and the galleries that are shared directly with you
 type imageSet struct {
 	gallery, image string // empty: all
 	withShared     bool   // all galleries include the directly shared ones
+	withoutApps    bool
 }
 
 func parseImageSet(env *cli.Env, args []string) (imageSet, error) {
@@ -96,14 +97,14 @@ func gather[T any](ctx context.Context, ui *output.Printer, names []string,
 
 func (s imageSet) images(ctx context.Context, ui *output.Printer, cl *client.Client) ([]v1.Image, error) {
 	if s.gallery != "" {
-		return definitions(ctx, cl, s.gallery)
+		return s.definitions(ctx, cl, s.gallery)
 	}
 	names, err := s.galleries(ctx, cl)
 	if err != nil {
 		return nil, err
 	}
 	return gather(ctx, ui, names, func(ctx context.Context, n int) ([]v1.Image, error) {
-		return definitions(ctx, cl, names[n])
+		return s.definitions(ctx, cl, names[n])
 	})
 }
 
@@ -143,9 +144,9 @@ func (s imageSet) galleries(ctx context.Context, cl *client.Client) (names []str
 }
 
 // definitions lists a gallery's images and applications. A caller may have access to only one kind.
-func definitions(ctx context.Context, cl *client.Client, galleryName string) ([]v1.Image, error) {
+func (s imageSet) definitions(ctx context.Context, cl *client.Client, galleryName string) ([]v1.Image, error) {
 	images, err := cl.Images(ctx, galleryName)
-	if _, shared := gallery.ParseSharedName(galleryName); shared || err != nil && !errors.Is(err, gallery.ErrForbidden) {
+	if _, shared := gallery.ParseSharedName(galleryName); shared || s.withoutApps || err != nil && !errors.Is(err, gallery.ErrForbidden) {
 		return images.Value, err
 	}
 	apps, appsErr := cl.Applications(ctx, galleryName)

@@ -43,7 +43,7 @@ func versionList(env *cli.Env) *cobra.Command {
 	f.StringVar(&filter.state, "state", "", "only this state: "+strings.Join(complete.VersionStates, ", "))
 	f.StringVar(&filter.region, "region", "", "only versions that target this region")
 	f.StringVar(&filter.channel, "channel", "", "only versions that this channel, or latest, resolves to")
-	f.StringSliceVar(&filter.tags, "tag", nil, "only versions with this tag: KEY or KEY=VALUE")
+	f.StringArrayVar(&filter.tags, "tag", nil, "only versions with this tag: KEY or KEY=VALUE")
 	f.DurationVar(&filter.olderThan, "older-than", 0, "only versions published longer ago, such as 90d")
 	f.DurationVar(&filter.unusedFor, "unused-for", 0, "only versions neither published nor downloaded within this time")
 	f.IntVar(&filter.last, "last", 0, "only the N highest versions of each image that match")

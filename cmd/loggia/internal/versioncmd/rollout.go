@@ -1,7 +1,6 @@
 package versioncmd
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/statuscmd"
@@ -28,8 +28,7 @@ func Rollout(env *cli.Env) *cobra.Command {
 the last wave is done; then the channel moves. The cluster drives it, and halts it if too many hosts fail.`,
 	}
 	cmd.AddCommand(rolloutStart(env), rolloutStatus(env), rolloutList(env), rolloutResume(env), rolloutPromote(env),
-		rolloutStop(env, "pause", "Keep the version from the hosts that have not begun to install it", (*client.Client).PauseRollout),
-		rolloutStop(env, "abort", "End a rollout, and return its hosts to the channel's version", (*client.Client).AbortRollout))
+		rolloutPause(env), rolloutAbort(env))
 	return cmd
 }
 
@@ -89,6 +88,7 @@ VERSION may be latest or another channel, which is resolved once.`,
 	deadline := f.Duration("deadline", 0, "fail if a wave takes longer, without soaks, pauses and waits for download windows")
 	f.StringVar(&request.OnFailure, "on-failure", "halt", "halt, or abort to return to the old version")
 	f.BoolVar(&request.DryRun, "dry-run", false, "list the waves, and change nothing")
+	addReasonFlag(cmd, &request.Reason)
 	precondition := addChannelETagFlag(cmd)
 
 	return runAndWait(env, cmd, func(cl *client.Client, n []string) (r v1.WaveRollout, err error) {
@@ -142,11 +142,24 @@ still updating.`
 	})
 }
 
-func rolloutStop(env *cli.Env, verb, short string,
-	stop func(*client.Client, context.Context, string, string, string, client.Precondition) (v1.WaveRollout, error)) *cobra.Command {
-	cmd := rolloutVerb(verb, short)
+func rolloutPause(env *cli.Env) *cobra.Command {
+	cmd := rolloutVerb("pause", "Keep the version from the hosts that have not begun to install it")
 	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
-		r, err := stop(cl, cmd.Context(), n[0], n[1], n[2], client.Precondition{})
+		r, err := cl.PauseRollout(cmd.Context(), n[0], n[1], n[2], client.Precondition{})
+		if err != nil {
+			return err
+		}
+		return printRollout(env.UI, r)
+	})
+	return cmd
+}
+
+func rolloutAbort(env *cli.Env) *cobra.Command {
+	cmd := rolloutVerb("abort", "End a rollout, and return its hosts to the channel's version")
+	var reason string
+	addReasonFlag(cmd, &reason)
+	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		r, err := cl.AbortRolloutWithReason(cmd.Context(), n[0], n[1], n[2], reason, client.Precondition{})
 		if err != nil {
 			return err
 		}
@@ -190,8 +203,9 @@ func printRollout(ui *output.Printer, r v1.WaveRollout) error {
 	t.Detail("Version", r.Version)
 	t.Detail("State", r.State, r.Note)
 	if !r.Started.IsZero() {
-		t.Detail("Started", printable.Time(r.Started)+" by "+r.StartedBy)
+		t.Detail("Started", describe.TimeAndAuthor(r.Started, r.StartedByName, r.StartedBy))
 	}
+	t.Detail("Reason", r.Reason)
 	t.Detail("Soak", r.Soak)
 	t.Detail("Deadline", r.Deadline)
 	t.Detail("Failures", append([]string{fmt.Sprintf("%d; the limit is %d", r.Failed, r.MaxFailed)}, statuscmd.FailureLines(r)...)...)

@@ -183,10 +183,12 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 		}
 	}
 
-	g, err := cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)
-	report(err, "created gallery "+d.Gallery)
-	if err := IgnoreConflict(g, err); err != nil {
-		return "", err
+	if _, err := cl.Gallery(ctx, d.Gallery); err != nil { // a needless write would be logged as denied for most publishers
+		g, err := cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)
+		report(err, "created gallery "+d.Gallery)
+		if err := IgnoreConflict(g, err); err != nil {
+			return "", err
+		}
 	}
 
 	made, err := cl.PutImage(ctx, d, onlyNew)
