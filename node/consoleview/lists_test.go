@@ -13,9 +13,12 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/steady"
+	"loggia/node/controller/controllertest"
 	"loggia/node/status"
 	"loggia/testing/harness/memservice"
 )
+
+var allAlive = controllertest.Liveness(func(gallery.NodeID) bool { return true }).Roster("")
 
 // newViews has g/i with the versions 1.0.0 to 1.0.29, which are complete in north. The last one waits for south.
 func newViews(t testing.TB) (*memservice.Cluster, Views, gallery.Image) {
@@ -36,7 +39,8 @@ func viewsOf(c *memservice.Cluster) (*memservice.Cluster, Views, gallery.Image) 
 			return nil
 		}))
 	}
-	board := status.New(status.Options{Transfers: &status.Transfers{Own: status.NewRegistry(steady.System{}), Clock: steady.System{}}, Clock: steady.System{}})
+	board := status.New(status.Options{Transfers: &status.Transfers{Own: status.NewRegistry(steady.System{}), Clock: steady.System{}}, Clock: steady.System{},
+		Roster: allAlive})
 	return c, Views{State: c.Machine, Reads: c.Reads, Roles: c.Roles, Definitions: c.Galleries, Sharing: c.Sharing,
 		Hosts: c.Hosts, Access: c.Rights.Access, Board: board}, image
 }

@@ -22,7 +22,8 @@ func (southOffline) Members(context.Context) ([]v1.Member, error) {
 
 func TestVersionsSayWhyRetentionIsBlocked(t *testing.T) {
 	c, views, image := newViews(t)
-	views.Board = status.New(status.Options{Transfers: &status.Transfers{Own: status.NewRegistry(steady.System{}), Clock: steady.System{}}, Clock: steady.System{}, Metadata: southOffline{}})
+	views.Board = status.New(status.Options{Transfers: &status.Transfers{Own: status.NewRegistry(steady.System{}), Clock: steady.System{}}, Clock: steady.System{},
+		Roster: allAlive, Metadata: southOffline{}})
 	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, gallery.RetentionPolicy{MaxVersions: 5}))
 	page, err := views.Versions(c.Operator, console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i"})
 	if err != nil || !strings.HasSuffix(page.RetentionBlocked, "1 version: versions are incomplete in south") {

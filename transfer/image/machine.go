@@ -3,16 +3,22 @@ package image
 import (
 	"regexp"
 	"strings"
+)
 
-	"loggia/gallery"
+// Machine holds what an image reveals, in the words of an image definition. A field is empty if it is unknown.
+type Machine struct{ OSType, Generation, Architecture string }
+
+const (
+	generationBIOS = "V1"
+	generationUEFI = "V2"
 )
 
 // Machine returns what the image reveals about the machine that can boot it. An OVA's descriptor takes precedence over
 // the partitions of the OS disk.
-func (img *Image) Machine() gallery.Machine {
+func (img *Image) Machine() Machine {
 	m := ParseDescriptor(img.Descriptor)
 	if m.Generation == "" && BIOSOnly(img.Disks[0]) {
-		m.Generation = gallery.GenerationV1
+		m.Generation = generationBIOS
 	}
 	return m
 }
@@ -45,7 +51,7 @@ var (
 )
 
 // ParseDescriptor returns the machine that an OVF descriptor declares. An invalid one declares nothing.
-func ParseDescriptor(text []byte) (m gallery.Machine) {
+func ParseDescriptor(text []byte) (m Machine) {
 	var s ovfSystem
 	if decodeOVF(text, &s) != nil {
 		return m
@@ -66,12 +72,12 @@ func ParseDescriptor(text []byte) (m gallery.Machine) {
 	}
 	switch firmware = strings.ToLower(firmware); {
 	case armGuest.MatchString(guest):
-		m.Generation = gallery.GenerationV2
-		m.Architecture = gallery.ArchArm64
+		m.Generation = generationUEFI
+		m.Architecture = "Arm64"
 	case strings.Contains(firmware, "efi"):
-		m.Generation = gallery.GenerationV2
+		m.Generation = generationUEFI
 	case firmware == "bios", strings.Contains(s.Type, "vmx-"), strings.Contains(s.Type, "virtualbox"): // BIOS is their default
-		m.Generation = gallery.GenerationV1
+		m.Generation = generationBIOS
 	}
 	return m
 }

@@ -18,19 +18,19 @@ const vmx = "<System><vssd:VirtualSystemType>vmx-19</vssd:VirtualSystemType></Sy
 
 var machines = []struct {
 	system string
-	want   gallery.Machine
+	want   Machine
 }{
-	{`<OperatingSystemSection ovf:id="1" vmw:osType="winNetStandardGuest"/>`, gallery.Machine{OSType: "Windows"}},
-	{`<OperatingSystemSection ovf:id="103"/>`, gallery.Machine{OSType: "Windows"}},
-	{`<OperatingSystemSection><vbox:OSType>Windows11_64</vbox:OSType></OperatingSystemSection>`, gallery.Machine{OSType: "Windows"}},
-	{`<OperatingSystemSection><Description>Wind River Linux</Description></OperatingSystemSection>`, gallery.Machine{OSType: "Linux"}},
-	{`<OperatingSystemSection vmw:osType="darwin20_64Guest"/>`, gallery.Machine{}},
-	{`<OperatingSystemSection vmw:osType="arm-ubuntu-64"/>` + hardware(vmx), gallery.Machine{OSType: "Linux", Generation: "V2", Architecture: "Arm64"}},
-	{hardware(vmx), gallery.Machine{Generation: "V1"}},
-	{hardware(vmx + `<vmw:Config vmw:key="firmware" vmw:value="efi"/>`), gallery.Machine{Generation: "V2"}},
-	{hardware(`<vmw:ExtraConfig vmw:key="firmware" vmw:value="bios"/>`), gallery.Machine{Generation: "V1"}},
-	{`<vbox:Machine><Hardware><Firmware type="EFI64"/></Hardware></vbox:Machine>`, gallery.Machine{Generation: "V2"}},
-	{hardware(vmx) + "<", gallery.Machine{}},
+	{`<OperatingSystemSection ovf:id="1" vmw:osType="winNetStandardGuest"/>`, Machine{OSType: "Windows"}},
+	{`<OperatingSystemSection ovf:id="103"/>`, Machine{OSType: "Windows"}},
+	{`<OperatingSystemSection><vbox:OSType>Windows11_64</vbox:OSType></OperatingSystemSection>`, Machine{OSType: "Windows"}},
+	{`<OperatingSystemSection><Description>Wind River Linux</Description></OperatingSystemSection>`, Machine{OSType: "Linux"}},
+	{`<OperatingSystemSection vmw:osType="darwin20_64Guest"/>`, Machine{}},
+	{`<OperatingSystemSection vmw:osType="arm-ubuntu-64"/>` + hardware(vmx), Machine{OSType: "Linux", Generation: "V2", Architecture: "Arm64"}},
+	{hardware(vmx), Machine{Generation: "V1"}},
+	{hardware(vmx + `<vmw:Config vmw:key="firmware" vmw:value="efi"/>`), Machine{Generation: "V2"}},
+	{hardware(`<vmw:ExtraConfig vmw:key="firmware" vmw:value="bios"/>`), Machine{Generation: "V1"}},
+	{`<vbox:Machine><Hardware><Firmware type="EFI64"/></Hardware></vbox:Machine>`, Machine{Generation: "V2"}},
+	{hardware(vmx) + "<", Machine{}},
 }
 
 func TestParseDescriptor(t *testing.T) {
@@ -46,7 +46,7 @@ func FuzzParseDescriptor(f *testing.F) {
 		f.Add(envelope(tc.system))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if err := ParseDescriptor(text).Validate(); err != nil {
+		if err := gallery.Machine(ParseDescriptor(text)).Validate(); err != nil {
 			t.Error(err)
 		}
 	})

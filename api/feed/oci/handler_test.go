@@ -26,6 +26,10 @@ func (c failingCatalog) Open(ctx context.Context, _, password string) (feed.Feed
 	return nil, c.Authenticate(ctx, password)
 }
 
+func (c failingCatalog) OpenSimplestreams(ctx context.Context, address, password string) (feed.Feed, error) {
+	return c.Open(ctx, address, password)
+}
+
 func refusal(t *testing.T, kind gallery.Kind, path string) (*httptest.ResponseRecorder, registryError) {
 	t.Helper()
 	w := httptest.NewRecorder()

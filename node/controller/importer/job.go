@@ -72,7 +72,7 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 
 	j.biosOnly = j.osOf != nil && image.BIOSOnly(img.Disks[0])
 	if definition.Provisional {
-		j.machine = img.Machine()
+		j.machine = gallery.Machine(img.Machine())
 	} else if j.biosOnly && definition.HyperVGeneration == gallery.GenerationV2 {
 		l.o.Log.Warn("the disk is partitioned for a BIOS and has no EFI partition, but its definition boots with UEFI; "+
 			"use one from loggia image create --generation V1", "for", j.target)

@@ -205,7 +205,7 @@ func (b *bootTest) testFile(ctx context.Context, name, file string) error {
 		}
 		b.options.Disks = append(b.options.Disks, boot.LocalDisk{Source: s.Disk})
 	}
-	b.useDefaults(image.ParseDescriptor(sources[0].Disk.Image.Descriptor), false)
+	b.useDefaults(gallery.Machine(image.ParseDescriptor(sources[0].Disk.Image.Descriptor)), false)
 	if image.BIOSOnly(sources[0].Disk) && b.machine.Architecture != gallery.ArchArm64 && !b.options.Machine.SecureBoot {
 		b.useDefaults(gallery.Machine{Generation: gallery.GenerationV1}, false)
 	}
@@ -221,7 +221,8 @@ func (b *bootTest) testFile(ctx context.Context, name, file string) error {
 
 func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string) error {
 	if len(b.dataDisks) > 0 || !b.image.IsDefault() {
-		return clierr.Usagef("%q is not a file; omit --data-disk, --format, --member, --checksum, --as-is and --force", strings.Join(n, "/"))
+		return clierr.Usagef("%q is not a file; omit --data-disk, --format, --member, --checksum, --as-is and --force",
+			strings.Join(n, "/"))
 	}
 	cache := lazy.Options{CacheDir: b.cacheDir, Log: journal.NewLogger("text", slog.LevelWarn, b.ui.Err)}
 	if err := parseCacheSize(&cache, b.cacheSize); err != nil {

@@ -26,7 +26,8 @@ func AddForceReadFlag(cmd *cobra.Command, i *imagefile.Input) {
 // AddImportFlags adds those of AddImageFlags that also apply to an image that a node downloads.
 func AddImportFlags(cmd *cobra.Command, i *imagefile.Input) {
 	f := cmd.Flags()
-	f.BoolVar(&i.AsIs, "as-is", false, "do not unpack the file, and accept it even if it does not look like a complete disk or is all zeros")
+	f.BoolVar(&i.AsIs, "as-is", false,
+		"do not unpack the file, and accept it even if it does not look like a complete disk or is all zeros")
 	f.StringVar(&i.Member, "member", "", "name of the disk in an archive that holds several")
 	f.Var(checksumFlag{&i.Checksum}, "checksum",
 		"verify the file as downloaded: its SHA-256 or SHA-512, or a file that lists it, such as SHA256SUMS")

@@ -79,7 +79,7 @@ func (d *documents) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(status)
 		_ = json.NewEncoder(w).Encode(v1.ErrorBody{Error: e})
 	}
-	if r.Method != http.MethodGet {
+	if r.Method != http.MethodGet && path.Base(id) != "plan" {
 		d.writes = append(d.writes, r.Method+" "+path.Base(id))
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -91,6 +91,8 @@ func (d *documents) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodPut:
 		_ = json.NewDecoder(r.Body).Decode(&response)
 		response["id"], response["name"], d.byPath[id] = id, path.Base(id), response
+	case path.Base(id) == "plan":
+		response = object{"location": "west", "targetRegions": []object{{"name": "west", "replicaCount": 1}}}
 	case r.Method == http.MethodDelete:
 		delete(d.byPath, id)
 	case r.Method == http.MethodPost || found:

@@ -17,10 +17,10 @@ import (
 
 // UseMachine makes a definition that the request creates fit a machine, as far as chosen leaves its settings open. It
 // warns if the OVA's descriptor differs from the definition. With required, the descriptor must declare something.
-func (p Publisher) UseMachine(ctx context.Context, r *Request, m gallery.Machine, descriptor []byte, required bool,
+func (p Publisher) UseMachine(ctx context.Context, r *Request, m image.Machine, descriptor []byte, required bool,
 	chosen Attributes) error {
 	declared := image.ParseDescriptor(descriptor)
-	if required && declared == (gallery.Machine{}) {
+	if required && declared == (image.Machine{}) {
 		return clierr.Usagef("%s: the image must be an OVA that declares its OS or firmware; %s",
 			remedy.FromDescriptor, remedy.ChooseDefinition)
 	}
@@ -43,10 +43,10 @@ func (p Publisher) UseOSDisk(ctx context.Context, r *Request, asIs, descriptorRe
 }
 
 // MachineOf returns what a local OS disk reveals about its machine. It refuses a blank disk, unless asIs is set.
-func MachineOf(ctx context.Context, s Source, asIs bool) (gallery.Machine, error) {
+func MachineOf(ctx context.Context, s Source, asIs bool) (image.Machine, error) {
 	if !asIs {
 		if err := s.Disk.Image.CheckNotBlank(ctx); err != nil {
-			return gallery.Machine{}, fmt.Errorf("%s: %w", s.Path, err)
+			return image.Machine{}, fmt.Errorf("%s: %w", s.Path, err)
 		}
 	}
 	return s.Disk.Image.Machine(), nil
@@ -69,7 +69,7 @@ func (p Publisher) CheckAttributes(ctx context.Context, v v1.Version, want Attri
 	if want == (Attributes{}) {
 		return nil
 	}
-	if err := checkDefinition(Request{Version: v, Definition: want.Over(DefinitionFor(gallery.Machine{}))}.definition()); err != nil {
+	if err := checkDefinition(Request{Version: v, Definition: want.Over(DefinitionFor(image.Machine{}))}.definition()); err != nil {
 		return err
 	}
 	have, err := p.Client.Image(ctx, v.Gallery, v.Image)

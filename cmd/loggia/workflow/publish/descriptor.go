@@ -13,10 +13,11 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/transfer/image"
 )
 
 // DefinitionFor returns the settings of a new definition for a machine, with the defaults for what is unknown.
-func DefinitionFor(m gallery.Machine) v1.Image {
+func DefinitionFor(m image.Machine) v1.Image {
 	return v1.Image{
 		OSType:           cmp.Or(m.OSType, "Linux"),
 		OSState:          "Generalized",
@@ -26,8 +27,8 @@ func DefinitionFor(m gallery.Machine) v1.Image {
 }
 
 // CheckDescriptor warns if a machine differs from the request's definition, as it is stored or would be created.
-func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m gallery.Machine) {
-	if m == (gallery.Machine{}) || p.Warn == nil {
+func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m image.Machine) {
+	if m == (image.Machine{}) || p.Warn == nil {
 		return
 	}
 	d, err := p.Client.Image(ctx, r.Version.Gallery, r.Version.Image)
