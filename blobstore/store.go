@@ -1,7 +1,7 @@
 // Package blobstore stores immutable objects by key.
 //
-// Store is the interface. The packages filesystem, s3 and memory implement it. The packages retry, limit, metrics and
-// reserve decorate it, and compose combines them. Package storetest is the conformance suite for all of them.
+// Store is the interface. The packages filesystem, s3 and memory implement it. The packages retry, limit, metrics,
+// monitor and reserve decorate it, and compose combines them. Package storetest is the conformance suite for all of them.
 package blobstore
 
 import (
@@ -85,6 +85,7 @@ var (
 	ErrRange       = errors.New("range outside the object")
 	ErrTooLarge    = errors.New("object too large")
 	ErrFull        = newFailure("store is full")
+	ErrReadOnly    = newFailure("store takes no writes") // for a lasting cause other than space
 	ErrThrottled   = newFailure("store is throttling requests")
 	ErrForbidden   = newFailure("store denied access")
 	ErrUnavailable = newFailure("store is unavailable")
@@ -104,7 +105,7 @@ func (*failure) StoreFailure() {}
 // Permanent reports whether retrying the call is pointless. Context errors are permanent, and unknown errors are
 // assumed to be transient.
 func Permanent(err error) bool {
-	for _, k := range []error{ErrNotFound, ErrInvalidKey, ErrRange, ErrTooLarge, ErrFull, ErrForbidden,
+	for _, k := range []error{ErrNotFound, ErrInvalidKey, ErrRange, ErrTooLarge, ErrFull, ErrReadOnly, ErrForbidden,
 		context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, k) {
 			return true
@@ -112,6 +113,9 @@ func Permanent(err error) bool {
 	}
 	return false
 }
+
+// Unwritable reports whether a write has failed because the store takes no writes, for lack of space or any other cause.
+func Unwritable(err error) bool { return errors.Is(err, ErrFull) || errors.Is(err, ErrReadOnly) }
 
 // Kind is the short stable name of a failure, as metrics and status show it.
 type Kind string

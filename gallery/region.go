@@ -44,7 +44,7 @@ type StoreState string
 // The states of a store.
 const (
 	StoreOK          StoreState = "ok"
-	StoreFull        StoreState = "full"
+	StoreFull        StoreState = "full" // reads work, but writes do not; Store.Cause says why
 	StoreUnavailable StoreState = "unavailable"
 	StoreForbidden   StoreState = "forbidden"
 )
@@ -82,6 +82,9 @@ type Store struct {
 	Nodes    []NodeID `cbor:"14,keyasint,omitempty" since:"10"` // that serve it, sorted
 	Unserved string   `cbor:"15,keyasint,omitempty" since:"10"` // set, with the cause, while no node serves it
 	Draining bool     `cbor:"16,keyasint,omitempty" since:"10"` // its replicas move to other stores
+
+	// Access has the verdicts of the nodes that have found a fault, sorted. Apply derives State and Reason from them (Judge).
+	Access []StoreAccess `cbor:"17,keyasint,omitempty" since:"20"`
 }
 
 // Readable reports whether the store could be read at its last check. A full store is readable.

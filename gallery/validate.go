@@ -105,6 +105,9 @@ func (s *Store) Validate() error {
 	f.unless(s.Capacity.Total >= 0 && s.Capacity.Free >= 0 && s.Capacity.Reserve >= 0, "capacity", "not negative")
 	f.unless(len(s.Abilities) <= MaxAbilities && (len(s.Abilities) == 0 || json.Valid(s.Abilities)),
 		"abilities", "JSON of at most %d bytes", MaxAbilities)
+	for _, a := range s.Access {
+		f.access(a)
+	}
 	return f.err()
 }
 

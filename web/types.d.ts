@@ -55,7 +55,7 @@ interface HostProblems { subscription: string; image?: string; counts: HostCount
 interface Host {
   name: string; scope: string[]; lapsed?: string[]; labels?: Record<string, string>; created?: string; etag: string; state: string;
   lastContact?: string; region?: string; hostname?: string; agent?: string; platform?: string; duplicate?: boolean; images?: HostImage[];
-  pins?: Record<string, string>; events?: HostEvent[]; servedFrom?: string;
+  pins?: Record<string, string>; events?: HostEvent[]; servedFrom?: string; oldAgent?: boolean;
 }
 interface HostJoinToken { secret: string; scope: string[]; addresses?: string[]; region?: string; nodes?: { url: string }[] }
 interface HostEvent { time: string; kind: string; follow?: string; version?: string; error?: string }
@@ -92,7 +92,7 @@ interface Member {
   id: string; region: string; zone?: string; address: string; leader: boolean; gossip: string; version: string; seat: string;
 }
 interface Store {
-  name: string; zone?: string; class: string; kind: string; state: string; reason?: string; draining?: boolean;
+  name: string; zone?: string; class: string; kind: string; state: string; cause?: string; reason?: string; draining?: boolean;
   totalBytes?: number; freeBytes?: number;
 }
 interface StoreUsage { storedBytes?: number; measured?: string; note?: string; imageDataBytes: number }

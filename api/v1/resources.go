@@ -191,9 +191,10 @@ type Store struct {
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`
 	Zone      string    `json:"zone,omitempty"`
-	Class     string    `json:"class"` // standard, premium
-	Kind      string    `json:"kind"`  // filesystem, s3
-	State     string    `json:"state"` // ok, full, unavailable, forbidden
+	Class     string    `json:"class"`           // standard, premium
+	Kind      string    `json:"kind"`            // filesystem, s3
+	State     string    `json:"state"`           // ok, full (reads work, but writes do not), unavailable, forbidden
+	Cause     string    `json:"cause,omitempty"` // why it is not ok, if a node can tell: noSpace, denied, failing or silent
 	Draining  bool      `json:"draining,omitempty"`
 	Reason    string    `json:"reason,omitempty"`
 	Total     int64     `json:"totalBytes,omitempty"` // 0 if unknown

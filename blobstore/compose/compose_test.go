@@ -67,9 +67,6 @@ func TestFailuresPassThroughAll(t *testing.T) {
 	if err := s.Put(t.Context(), "k", nil); !errors.Is(err, blobstore.ErrFull) {
 		t.Fatalf("got %v, want ErrFull", err)
 	}
-	if st := s.Space.State(); st.Status != reserve.Full {
-		t.Errorf("state %+v, want full", st)
-	}
 	if n := s.Limiter.InFlight(); n != 0 {
 		t.Errorf("%d slots held", n)
 	}

@@ -13,24 +13,12 @@ import (
 	"loggia/internal/printable"
 )
 
-// Status summarizes the state of a store.
-type Status string
-
-// The statuses. A store is Unknown until its first poll.
-const (
-	Unknown     Status = "unknown"
-	OK          Status = "ok"
-	Full        Status = "full"
-	Unavailable Status = "unavailable"
-	Forbidden   Status = "forbidden" // the store denies access
-)
-
 // Options configures the free space to keep and the polling interval.
 type Options struct {
 	Floor    int64         // bytes that stay free; 0 means 1 GiB
 	Interval time.Duration // between polls; 0 means 15 s
 	Now      func() time.Time
-	Changed  func(State) // if set, called on the goroutine that observes a status change
+	Changed  func() // if set, called when State.AtFloor changes
 }
 
 // Validate rejects negative values.
@@ -44,15 +32,13 @@ func (o Options) Validate() error {
 // defaultFloor leaves working space for the file system and for garbage collection.
 const defaultFloor = 1 << 30
 
-// State is the last known state of a store. Err contains no secrets, so status pages may show it.
+// State is the last known space of a store.
 type State struct {
-	Status   Status             `json:"status"`
 	Capacity blobstore.Capacity `json:"capacity"` // Free is as of Checked, minus later and pending writes
 	Floor    int64              `json:"floor"`    // bytes
 	Reserved int64              `json:"reserved"` // bytes promised and not yet released
 	Checked  time.Time          `json:"checked"`  // time of the last poll
-	Err      string             `json:"err,omitempty"`
-	// AtFloor means that the status is Full because of the floor, not because the underlying store is full.
+	// AtFloor means that the floor refuses writes.
 	AtFloor bool `json:"atFloor,omitempty"`
 }
 
@@ -71,9 +57,8 @@ type Store struct {
 	included int64 // the value of written when that poll began
 	reserved int64 // >= 0
 	denied   int64 // size of the last write that the floor refused; 0 once it would fit
-	refused  error // an ErrFull that the store returned since the last poll
-	err      error // the error of the last poll
-	status   Status
+	stale    bool  // the last poll has failed
+	atFloor  bool  // as last passed to Options.Changed
 }
 
 // New decorates next. No write is rejected until Run or Check has polled the store.
@@ -87,7 +72,7 @@ func New(next blobstore.Store, o Options) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Store{next: next, o: o, polling: make(chan struct{}, 1), status: Unknown}
+	return &Store{next: next, o: o, polling: make(chan struct{}, 1)}
 }
 
 // Run polls immediately and then once per interval, until ctx ends.
@@ -104,23 +89,23 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 }
 
-// Check polls the store once, with the interval as its timeout, and returns the state.
+// Check polls the store once, with the interval as its timeout, and returns the state. A failed poll leaves the
+// last capacity in place.
 func (s *Store) Check(ctx context.Context) State {
 	began := s.o.Now()
 	before := s.writtenSoFar()
 	bounded, cancel := context.WithTimeout(ctx, s.o.Interval)
 	defer cancel()
 	c, err := s.poll(bounded)
-	if ctx.Err() != nil || errors.Is(err, blobstore.ErrThrottled) {
-		return s.State() // cancellation and throttling say nothing about the store's health
+	if ctx.Err() != nil {
+		return s.State()
 	}
 	s.update(func() {
 		s.checked = began
-		s.err = err
+		s.stale = err != nil
 		if err == nil {
 			s.capacity = c
 			s.included = before // writes that finished during this poll still count until the next one
-			s.refused = nil
 		}
 	})
 	return s.State()
@@ -129,11 +114,10 @@ func (s *Store) Check(ctx context.Context) State {
 // poll requests the capacity. It returns when ctx ends even if the request hangs, as it can on a network file system
 // whose server is down. At most one request is in flight.
 func (s *Store) poll(ctx context.Context) (blobstore.Capacity, error) {
-	silent := fmt.Errorf("%w: no response within %v", blobstore.ErrUnavailable, s.o.Interval)
 	select {
 	case s.polling <- struct{}{}:
 	case <-ctx.Done():
-		return blobstore.Capacity{}, silent
+		return blobstore.Capacity{}, ctx.Err()
 	}
 	type answer struct {
 		c   blobstore.Capacity
@@ -149,7 +133,7 @@ func (s *Store) poll(ctx context.Context) (blobstore.Capacity, error) {
 	case a := <-came:
 		return a.c, a.err
 	case <-ctx.Done():
-		return blobstore.Capacity{}, silent
+		return blobstore.Capacity{}, ctx.Err()
 	}
 }
 
@@ -159,36 +143,19 @@ func (s *Store) writtenSoFar() int64 {
 	return s.written
 }
 
-// update calls change under the lock, and reports any resulting status change.
+// update calls change under the lock, and reports if the floor is reached or left.
 func (s *Store) update(change func()) {
 	s.mu.Lock()
 	change()
 	if s.denied <= s.roomLocked() {
 		s.denied = 0
 	}
-	old := s.status
-	s.status = s.statusLocked()
-	state := s.stateLocked()
+	changed := s.atFloor != s.atFloorLocked()
+	s.atFloor = s.atFloorLocked()
 	s.mu.Unlock()
-	if state.Status != old && s.o.Changed != nil {
-		s.o.Changed(state)
+	if changed && s.o.Changed != nil {
+		s.o.Changed()
 	}
-}
-
-func (s *Store) statusLocked() Status {
-	switch {
-	case errors.Is(s.err, blobstore.ErrForbidden):
-		return Forbidden
-	case s.err != nil:
-		return Unavailable
-	case s.refused != nil:
-		return Full
-	case s.checked.IsZero():
-		return Unknown
-	case s.atFloorLocked():
-		return Full
-	}
-	return OK
 }
 
 // atFloorLocked reports whether the floor is reached. A rejected write counts too, because writes stop short of the
@@ -205,7 +172,6 @@ func (s *Store) freeLocked() int64 { return s.capacity.Free - (s.written - s.inc
 
 func (s *Store) stateLocked() State {
 	st := State{
-		Status:   s.status,
 		Capacity: s.capacity,
 		Floor:    s.o.Floor,
 		Reserved: s.reserved,
@@ -214,9 +180,6 @@ func (s *Store) stateLocked() State {
 	}
 	if st.Capacity.Known {
 		st.Capacity.Free = max(0, s.freeLocked())
-	}
-	if s.err != nil {
-		st.Err = failure.Detailed(s.err)
 	}
 	return st
 }
@@ -229,7 +192,7 @@ func (s *Store) State() State {
 }
 
 // Reserve reserves n bytes until release is called, or fails with ErrFull. release is idempotent. If the capacity is
-// unknown, Reserve fails only after the store itself has returned ErrFull.
+// unknown, Reserve never fails.
 func (s *Store) Reserve(n int64) (release func(), err error) {
 	if n < 0 {
 		return nil, fmt.Errorf("reserve: %d bytes", n)
@@ -249,10 +212,7 @@ func (s *Store) Reserve(n int64) (release func(), err error) {
 
 // refuseLocked returns ErrFull if n more bytes would leave less free space than the floor.
 func (s *Store) refuseLocked(n int64) error {
-	switch {
-	case s.refused != nil:
-		return s.refused
-	case s.capacity.Known && n > s.roomLocked():
+	if s.capacity.Known && n > s.roomLocked() {
 		free := printable.Size(max(0, s.freeLocked()))
 		floor := printable.Size(s.o.Floor)
 		return failure.New(fmt.Errorf("%w: %s free, %s reserved", blobstore.ErrFull, free, floor), "")

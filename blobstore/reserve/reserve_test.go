@@ -3,7 +3,6 @@ package reserve
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -26,26 +25,25 @@ func TestContract(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := New(s, Options{Floor: 1})
-		if st := r.Check(t.Context()); st.Status != OK {
+		if st := r.Check(t.Context()); st.AtFloor || !st.Capacity.Known {
 			t.Fatalf("state %+v", st)
 		}
 		return r
 	})
 }
 
-func want(t *testing.T, s *Store, status Status) {
+func want(t *testing.T, s *Store, atFloor bool) {
 	t.Helper()
-	if got := s.State(); got.Status != status {
-		t.Errorf("state %+v, want %s", got, status)
+	if got := s.State(); got.AtFloor != atFloor {
+		t.Errorf("state %+v, want AtFloor %t", got, atFloor)
 	}
 }
 
 func TestFullBeforeTheDiskIs(t *testing.T) {
 	disk := memory.New(nil, 1000)
 	s := New(disk, Options{Floor: 300})
-	want(t, s, Unknown)
 	s.Check(t.Context())
-	want(t, s, OK)
+	want(t, s, false)
 	put := func(key string, n int) error { return s.Put(t.Context(), key, make([]byte, n)) }
 	if err := put("a", 500); err != nil {
 		t.Fatal(err)
@@ -53,21 +51,21 @@ func TestFullBeforeTheDiskIs(t *testing.T) {
 	if err := put("b", 201); !errors.Is(err, blobstore.ErrFull) {
 		t.Errorf("into the floor: got %v, want ErrFull", err)
 	}
-	if st := s.Check(t.Context()); st.Status != Full || !st.AtFloor {
+	if st := s.Check(t.Context()); !st.AtFloor {
 		t.Errorf("after a refused write: %+v, want full", st)
 	}
 	if err := put("b", 200); err != nil { // a smaller object still fits
 		t.Errorf("up to the floor: %v", err)
 	}
-	want(t, s, Full)
-	if st := s.Check(t.Context()); st.Status != Full || st.Capacity.Free != 300 {
+	want(t, s, true)
+	if st := s.Check(t.Context()); !st.AtFloor || st.Capacity.Free != 300 {
 		t.Errorf("state %+v, want full with 300 free", st)
 	}
 	if err := s.Delete(t.Context(), "a"); err != nil {
 		t.Fatal(err)
 	}
 	s.Check(t.Context())
-	want(t, s, OK)
+	want(t, s, false)
 }
 
 func TestSpaceIsMeasuredAgainBeforeARefusal(t *testing.T) {
@@ -137,62 +135,29 @@ func TestManyPutsKeepTheFloor(t *testing.T) {
 	}
 }
 
-func TestStoreReportsFull(t *testing.T) {
-	below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Put, Count: 1, Err: blobstore.ErrFull})
-	s := New(below, Options{})
-	s.Check(t.Context())
-	for range 3 {
-		if err := s.Put(t.Context(), "k", nil); !errors.Is(err, blobstore.ErrFull) {
-			t.Errorf("got %v, want ErrFull", err)
-		}
-	}
-	if n := below.Calls(faults.Put); n != 1 {
-		t.Errorf("%d puts reached a full store, want 1", n)
-	}
-	want(t, s, Full)
-	if _, err := s.Reserve(1); !errors.Is(err, blobstore.ErrFull) {
-		t.Errorf("got %v, want ErrFull", err)
-	}
-	s.Check(t.Context()) // after the next poll, a put is attempted again
-	want(t, s, OK)
-	if err := s.Put(t.Context(), "k", nil); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestRunFollowsTheStore(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		below := faults.New(memory.New(nil, 0))
-		var seen []Status
-		s := New(below, Options{Interval: time.Second, Changed: func(st State) { seen = append(seen, st.Status) }})
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error)
-		go func() { done <- s.Run(ctx) }()
-		step := func(status Status) {
+		disk := memory.New(nil, 1000)
+		below := faults.New(disk)
+		var changes atomic.Int64
+		s := New(below, Options{Floor: 300, Interval: time.Second, Changed: func() { changes.Add(1) }})
+		go func() { _ = s.Run(t.Context()) }()
+		step := func(err error, atFloor bool) {
 			t.Helper()
-			time.Sleep(1500 * time.Millisecond) // virtual
-			synctest.Wait()
-			want(t, s, status)
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(1500 * time.Millisecond)
+			want(t, s, atFloor)
 		}
-		step(OK)
+		step(nil, false)
+		step(disk.Put(t.Context(), "k", make([]byte, 700)), true)
 		below.Add(faults.Rule{Op: faults.Capacity, Err: blobstore.ErrForbidden})
-		step(Forbidden)
-		if err := s.Put(ctx, "k", nil); err != nil {
-			t.Errorf("put while the state is forbidden: %v; the store itself should say", err)
-		}
+		step(disk.Delete(t.Context(), "k"), true) // a failed poll keeps the last capacity
 		below.Heal()
-		step(OK)
-		below.Add(faults.Rule{Op: faults.Capacity, Delay: time.Hour}) // hangs, so the poll times out
-		time.Sleep(time.Second)
-		step(Unavailable)
-		below.Heal()
-		step(OK)
-		cancel()
-		if err := <-done; !errors.Is(err, context.Canceled) {
-			t.Errorf("run ended with %v", err)
-		}
-		if len(seen) != 5 {
-			t.Errorf("saw changes %q", seen)
+		step(nil, false)
+		if changes.Load() != 2 {
+			t.Errorf("%d changes, want 2", changes.Load())
 		}
 	})
 }
@@ -205,8 +170,8 @@ type stubCapacity struct {
 
 func (a stubCapacity) Capacity(ctx context.Context) (blobstore.Capacity, error) { return a.answer(ctx) }
 
-// A network file system can hang and ignore the context. The state must show the outage, and recover afterwards.
-func TestHangingStoreIsUnavailable(t *testing.T) {
+// A network file system can hang and ignore the context. A poll must still end, and leave only one request waiting.
+func TestPollOfAHangingStore(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		back := make(chan struct{})
 		var questions atomic.Int64
@@ -217,42 +182,14 @@ func TestHangingStoreIsUnavailable(t *testing.T) {
 		}}, Options{})
 		for range 3 {
 			s.Check(t.Context())
-			want(t, s, Unavailable)
 		}
 		if n := questions.Load(); n != 1 {
 			t.Errorf("%d questions wait", n)
 		}
 		close(back)
 		synctest.Wait()
-		s.Check(t.Context())
-		want(t, s, OK)
-	})
-}
-
-// A store that throttles requests must not be marked unavailable.
-func TestThrottledStoreStaysAvailable(t *testing.T) {
-	var says error
-	s := New(stubCapacity{answer: func(context.Context) (blobstore.Capacity, error) { return blobstore.Capacity{}, says }}, Options{})
-	s.Check(t.Context())
-	want(t, s, OK)
-	says = blobstore.ErrThrottled
-	s.Check(t.Context())
-	want(t, s, OK)
-	says = blobstore.ErrUnavailable
-	s.Check(t.Context())
-	want(t, s, Unavailable)
-}
-
-func TestFullStoreGoesDown(t *testing.T) {
-	quota := fmt.Errorf("%w: over quota", blobstore.ErrFull)
-	below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Put, Err: quota})
-	s := New(below, Options{})
-	for range 2 {
-		if err := s.Put(t.Context(), "k", nil); !errors.Is(err, quota) {
-			t.Errorf("got %v, want the store's reason", err)
+		if st := s.Check(t.Context()); !st.Capacity.Known {
+			t.Errorf("after the recovery: %+v", st)
 		}
-	}
-	below.Add(faults.Rule{Err: blobstore.ErrUnavailable})
-	s.Check(t.Context())
-	want(t, s, Unavailable)
+	})
 }

@@ -2,7 +2,6 @@ package reserve
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -59,10 +58,7 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 	err := call()
 	s.update(func() {
 		s.pending -= n
-		switch {
-		case errors.Is(err, blobstore.ErrFull):
-			s.refused = err // until the next poll
-		case err == nil:
+		if err == nil {
 			s.written += n
 		}
 	})
@@ -76,7 +72,7 @@ const maxRefusalAge = time.Second
 func (s *Store) needsPoll(n int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.refused == nil && s.err == nil && s.capacity.Known && n > s.roomLocked() &&
+	return !s.stale && s.capacity.Known && n > s.roomLocked() &&
 		s.o.Now().Sub(s.checked) >= maxRefusalAge
 }
 
@@ -89,7 +85,7 @@ func (s *Store) claim(n int64, useFloor bool) error {
 		}
 		if refused == nil {
 			s.pending += n
-		} else if s.refused == nil {
+		} else {
 			s.denied = n
 		}
 	})

@@ -27,7 +27,6 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 		return s.emptyBody(ctx, key, off)
 	}
 	r, err := s.get(ctx, key, off, n)
-	s.noteRead(key, err)
 	if n < 0 && off > 0 && errors.Is(err, blobstore.ErrRange) {
 		return s.emptyBody(ctx, key, off) // an empty range at the end of the object is valid
 	}

@@ -8,31 +8,14 @@ import (
 	"time"
 
 	"loggia/blobstore"
-	"loggia/blobstore/retry"
 )
 
-const (
-	// freshRead is how long Capacity relies on a successful read of Options.HealthKey, instead of sending its own request.
-	freshRead = 6 * time.Second
-	// healthAttempts keeps a stray server error from making the store unavailable.
-	healthAttempts = 3
-	maxHealthRead  = 64 << 10 // bytes
-)
+const maxHealthRead = 64 << 10 // bytes
 
-// Capacity implements blobstore.Store. S3 does not report capacity, so Known is true only if a quota is configured. It
-// also serves as a health check, and fails if the bucket is unreachable.
+// Capacity implements blobstore.Store. S3 does not report capacity, so Known is true only if a quota is configured.
+// Without Options.HealthKey, it also fails if the bucket is unreachable.
 func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
-	var capacity blobstore.Capacity
-	retries := retry.Options{Unavailable: retry.Policy{Attempts: healthAttempts, Wait: s.retries.Unavailable.Wait}}
-	err := retries.Do(ctx, "capacity", "", func() (err error) {
-		capacity, err = s.capacity(ctx)
-		return err
-	})
-	return capacity, err
-}
-
-func (s *Store) capacity(ctx context.Context) (blobstore.Capacity, error) {
-	if read := s.healthKeyRead.Load(); read == nil || time.Since(*read) > freshRead {
+	if s.o.HealthKey == "" {
 		if err := s.reachable(ctx); err != nil {
 			return blobstore.Capacity{}, wrap(ctx, "capacity", "", err)
 		}
@@ -45,17 +28,6 @@ func (s *Store) capacity(ctx context.Context) (blobstore.Capacity, error) {
 		return blobstore.Capacity{}, err
 	}
 	return blobstore.Capacity{Known: true, Total: s.o.Quota, Free: max(0, s.o.Quota-used)}, nil
-}
-
-// noteRead records the result of a GET for Capacity.
-func (s *Store) noteRead(key string, err error) {
-	switch {
-	case key != s.o.HealthKey:
-	case err == nil:
-		s.healthKeyRead.Store(new(time.Now()))
-	default:
-		s.healthKeyRead.Store(nil)
-	}
 }
 
 // reachable returns an error unless the bucket responds.

@@ -47,7 +47,8 @@ type Options struct {
 	Encryption Encryption // requested with every write; default none
 
 	// HealthKey names a small object that normally exists. If it is set, the store reads that object to see whether the
-	// bucket responds. Requests for the bucket itself cost more, and some policies allow only a listing.
+	// bucket responds. Requests for the bucket itself cost more, and some policies allow only a listing. The caller
+	// must read it periodically, because Capacity then does not test the bucket.
 	HealthKey string
 
 	// Checksum is the cheapest checksum that the service enforces, as found by a probe. It is empty while that is unknown.

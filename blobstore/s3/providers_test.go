@@ -262,37 +262,16 @@ func TestDeniedWritesNameTheEncryptionSettings(t *testing.T) {
 
 func TestHealthCheckNeedsNoListing(t *testing.T) {
 	s, server := provider{Options{Prefix: "p", HealthKey: "health"}, []fakes3.Rule{fakes3.PrefixPolicy("p")}}.start(t)
-	check := func(want ...fakes3.Operation) {
-		t.Helper()
-		server.TakeRequests()
-		_, err := s.Capacity(t.Context())
-		if got := server.TakeRequests(); err != nil || !slices.Equal(got, want) {
-			t.Errorf("got %v, %v; want %v", got, err, want)
-		}
-	}
-	check(fakes3.GetObject, fakes3.ListObjects) // a new store
 	if err := s.Put(t.Context(), "health", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	check(fakes3.GetObject)
-	s.healthKeyRead.Store(new(time.Now().Add(time.Hour))) // stays fresh on a slow machine
-	check()
-	if content(t, s, "health"); time.Until(*s.healthKeyRead.Load()) > 0 {
-		t.Error("the read was not recorded")
+	server.TakeRequests()
+	_, err := s.Capacity(t.Context())
+	if got := server.TakeRequests(); err != nil || len(got) > 0 {
+		t.Errorf("the capacity of a bucket without a quota: %v, after the requests %v", err, got)
 	}
-
-	server.SetRules(fakes3.Every(100, fakes3.ServerError), fakes3.PrefixPolicy("p"))
-	s.healthKeyRead.Store(new(time.Now().Add(-2 * freshRead)))
-	check(fakes3.GetObject, fakes3.GetObject)
 	if s.Warnings(t.Context()); slices.Contains(server.TakeRequests(), fakes3.ListObjects) {
 		t.Error("reading the settings lists objects")
-	}
-
-	content(t, s, "health")
-	server.SetRules(fakes3.Refuse(fakes3.ExpiredToken))
-	_, _ = s.Get(t.Context(), "health", 0, -1)
-	if _, err := s.Capacity(t.Context()); !errors.Is(err, blobstore.ErrForbidden) {
-		t.Errorf("after a failed read: %v", err)
 	}
 }
 

@@ -30,9 +30,8 @@ type Store struct {
 
 	keys             replaceableProvider
 	usage            usage
-	needsMD5         atomic.Bool               // the service has rejected the preferred checksum and accepted Content-MD5
-	headBucketDenied atomic.Bool               // the policy allows listing only under the prefix
-	healthKeyRead    atomic.Pointer[time.Time] // of the latest read of o.HealthKey; nil if that failed
+	needsMD5         atomic.Bool // the service has rejected the preferred checksum and accepted Content-MD5
+	headBucketDenied atomic.Bool // the policy allows listing only under the prefix
 }
 
 // Open validates the options and reads the files that they name. It sends no request, so a missing bucket is only

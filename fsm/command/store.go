@@ -36,6 +36,8 @@ type StoreSetState struct {
 	Reason    string             `cbor:"3,keyasint,omitempty"`
 	Capacity  gallery.Capacity   `cbor:"4,keyasint,omitzero"`
 	Abilities []byte             `cbor:"5,keyasint,omitempty"` // empty keeps the stored value
+	// Access is the sender's verdict. If it is set, apply ignores State and Reason, and derives them from all verdicts.
+	Access *gallery.StoreAccess `cbor:"6,keyasint,omitempty" since:"20"`
 }
 
 // StoreRemove removes a store. It fails with ErrInUse while the store has a replica or an open upload. Lost skips that
@@ -59,6 +61,11 @@ func (c *StoreSetState) Check() error {
 	}
 	if len(c.Reason) > gallery.MaxLastError {
 		return invalid("reason", "must be at most %d bytes", gallery.MaxLastError)
+	}
+	if c.Access != nil {
+		if err := c.Access.Validate(); err != nil {
+			return err
+		}
 	}
 	if len(c.Abilities) > gallery.MaxAbilities || len(c.Abilities) > 0 && !json.Valid(c.Abilities) {
 		return invalid("abilities", "JSON of at most %d bytes", gallery.MaxAbilities)

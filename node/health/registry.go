@@ -220,8 +220,17 @@ var (
 		Code:     "store-full",
 		Check:    "store",
 		Severity: failed,
-		Meaning:  "A store rejects writes",
+		Meaning:  "A store has no space",
 		Runbook:  stores + "a-store-is-full",
+		Alert:    "LoggiaStoreFull",
+		reach:    sameStore,
+	})
+	StoreReadOnly = register(Kind{
+		Code:     "store-read-only",
+		Check:    "store",
+		Severity: failed,
+		Meaning:  "A store denies or fails writes",
+		Runbook:  stores + "a-store-is-read-only",
 		Alert:    "LoggiaStoreFull",
 		reach:    sameStore,
 	})
@@ -253,7 +262,7 @@ var (
 		Code:     "reads-fail",
 		Check:    "store-reads",
 		Severity: failed,
-		Meaning:  "Reads of image data fail",
+		Meaning:  "One node cannot read a store that others can",
 		Runbook:  monitoring + "reads-of-a-store-fail-or-are-slow",
 		reach:    sameStore,
 	})
@@ -309,7 +318,7 @@ var (
 		Severity: warning,
 		Meaning:  "A store's catalog is behind the cluster state",
 		Runbook:  "reference/rescue.md#when-a-catalog-is-behind",
-		Follows:  []*Kind{StoreDown, StoreFull},
+		Follows:  []*Kind{StoreDown, StoreFull, StoreReadOnly},
 	})
 	GCStopped = register(Kind{
 		Code:     "gc-stopped",
@@ -337,7 +346,7 @@ var (
 		Meaning:  "Replicas make no progress",
 		Runbook:  monitoring + "replication-is-stuck",
 		Alert:    "LoggiaReplicationStuck",
-		Follows:  []*Kind{StoreDown, StoreFull},
+		Follows:  []*Kind{StoreDown, StoreFull, StoreReadOnly},
 		Remedy:   "Check the stores, and the network to the source.",
 	})
 	DataUnreadable = register(Kind{

@@ -12,8 +12,8 @@ import (
 type OwnStores interface {
 	// Has reports whether a store is open.
 	Has(gallery.StoreID) bool
-	// Down fails if requests to an open store show that it cannot be read.
-	Down(gallery.StoreID) error
+	// Access returns this node's verdict on an open store.
+	Access(gallery.StoreID) gallery.StoreAccess
 }
 
 // ObservedState provides the cluster state for display. While there is no leader, no node can record that a store has
@@ -42,39 +42,38 @@ func (o *ObservedState) correct(v *state.View) *state.View {
 	}
 	var changed []*gallery.Store
 	for _, recorded := range v.Stores("") {
-		fault, known := o.observe(v, recorded)
-		if !known || recorded.Readable() == (fault == "") {
-			continue
+		row := o.observe(v, recorded)
+		if row.State != recorded.State || row.Readable() != recorded.Readable() || !slices.Equal(row.Access, recorded.Access) {
+			changed = append(changed, row)
 		}
-		row := *recorded
-		row.Unserved = fault
-		if fault == "" {
-			row.State = gallery.StoreOK
-			row.Reason = ""
-		}
-		changed = append(changed, &row)
 	}
 	return v.WithStores(changed)
 }
 
-// observe returns why a store cannot be read, or "" if it can. known is false if this node cannot tell, because it
-// cannot read the store itself and another reachable node may be serving it.
-func (o *ObservedState) observe(v *state.View, s *gallery.Store) (fault string, known bool) {
-	open := o.Stores.Has(s.ID)
-	if open && o.Stores.Down(s.ID) == nil {
-		return "", true
+// observe judges a store as apply would, if it had this node's verdict and knew which nodes are unreachable.
+func (o *ObservedState) observe(v *state.View, recorded *gallery.Store) *gallery.Store {
+	reachable := *recorded
+	reachable.Nodes = nil
+	for _, n := range v.Nodes(recorded.Region) {
+		serves := len(recorded.Nodes) == 0 && recorded.Unserved == "" || slices.Contains(recorded.Nodes, n.ID)
+		if n.ID != o.Self && serves && !o.Nodes.Missing(n.ID) {
+			reachable.Nodes = append(reachable.Nodes, n.ID)
+		}
 	}
-	servesNow := func(n *gallery.Node) bool {
-		untracked := len(s.Nodes) == 0 // older cluster versions do not record which nodes serve a store
-		return n.ID != o.Self && (untracked || slices.Contains(s.Nodes, n.ID)) && !o.Nodes.Missing(n.ID)
-	}
+	row := *recorded
 	switch {
-	case slices.ContainsFunc(v.Nodes(s.Region), servesNow):
-		return "", false
-	case open:
-		return "its node cannot read it", true
-	case slices.Contains(s.Nodes, o.Self):
-		return "its node has not opened it", true
+	case o.Stores.Has(row.ID):
+		reachable.Nodes = append(reachable.Nodes, o.Self)
+		reachable.SetAccess(o.Stores.Access(row.ID))
+		row.Unserved = ""
+	case !row.Readable() || len(reachable.Nodes) > 0 && len(row.Access) == 0:
+		return recorded
+	case len(reachable.Nodes) == 0 && slices.Contains(row.Nodes, o.Self):
+		row.Unserved = "its node has not opened it"
+	case len(reachable.Nodes) == 0:
+		row.Unserved = "its node is unreachable"
 	}
-	return "its node is unreachable", true
+	condition, fault := reachable.Judge()
+	row.State, row.Reason, row.Access = condition, fault.Reason, reachable.Access
+	return &row
 }

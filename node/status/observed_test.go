@@ -1,7 +1,6 @@
 package status
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -16,11 +15,12 @@ func (s sight) Leader() (gallery.NodeID, bool) { return "other", s.leader }
 func (s sight) Missing(gallery.NodeID) bool    { return !s.otherNode }
 func (s sight) Has(id gallery.StoreID) bool    { return s.open && id == "own" }
 
-func (s sight) Down(gallery.StoreID) error {
+func (s sight) Access(gallery.StoreID) gallery.StoreAccess {
+	own := gallery.StoreAccess{Node: "self"}
 	if s.failing {
-		return errors.New("down")
+		own.Reads.Cause = gallery.CauseFailing
 	}
-	return nil
+	return own
 }
 
 func TestWithoutALeaderStoresAreAsTheNodeSeesThem(t *testing.T) {

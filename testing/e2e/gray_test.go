@@ -272,7 +272,7 @@ var grayFailures = map[string]func(*testing.T, *grayLab){
 		w.awaitAgreement(t, "single", map[string]bool{"a": true})
 		l.pullsAs(t, "g/single/1.0.0", l.single)
 	},
-	"failing reads": storeOutage("errors", grayProblem{"store-reads", "a/main", "LoggiaFailure"}),
+	"failing reads": storeOutage("errors", grayProblem{"store", "a/main", "LoggiaStoreDown"}),
 	"hanging store": storeOutage("hang", grayProblem{"store", "a/main", "LoggiaStoreDown"}),
 	"slow store": func(t *testing.T, l *grayLab) {
 		l.storeFault.Store("slow")

@@ -58,8 +58,8 @@ var bugs = []bug{
 	// Health.
 	{name: "gray: a leader that cannot commit keeps its lease", file: "cluster/consensus/progress.go", pkg: "cluster/consensus", tests: "Yields",
 		right: "if time.Now().Before(p.sitOutUntil) {", wrong: "if false {"},
-	{name: "gray: one bad object counts as a failing store", file: "node/data/stores/readguard.go", pkg: "node/data/stores", tests: "ReadGuard",
-		right: "err = g.tryRead(ctx, objectOffset{key: other})", wrong: "err = g.tryRead(ctx, suspect)"},
+	{name: "gray: one bad object counts as a failing store", file: "blobstore/monitor/reads.go", pkg: "blobstore/monitor", tests: "ReadVerdicts",
+		right: "read, failed := m.tryRead(ctx, control)", wrong: "read, failed := m.tryRead(ctx, key+control[:0])"},
 
 	// Chunks, packs and replication.
 	{name: "frames from a client are not verified", rule: "D3", file: "transfer/intake/frames.go", pkg: "transfer/intake", tests: ".",

@@ -72,6 +72,7 @@ func (c *calm) runStoreFaults(list ...storeFault) {
 			return err
 		})
 		c.pause(5, 60)
+		c.checkStoreViews(c.nodes[0])
 		store.Heal()
 		if f.restart {
 			c.awaitReopening("b")

@@ -171,21 +171,18 @@ func TestGrayLeader(t *testing.T) {
 }
 
 func TestGrayStore(t *testing.T) {
-	for name, fault := range map[string]struct {
-		rule faults.Rule
-		kind string
-	}{
-		"failing packs": {faults.Rule{Op: faults.Get, Contains: "/p/", Err: blobstore.ErrUnavailable}, "store-reads"},
-		"hanging packs": {faults.Rule{Op: faults.Get, Contains: "/p/", Delay: 5 * time.Minute}, "store-reads"},
-		"hanging":       {faults.Rule{Delay: time.Minute, Err: blobstore.ErrUnavailable}, "store"},
-		"forbidden":     {faults.Rule{Err: blobstore.ErrForbidden}, "store"},
+	for name, fault := range map[string]faults.Rule{
+		"failing packs": {Op: faults.Get, Contains: "/p/", Err: blobstore.ErrUnavailable},
+		"hanging packs": {Op: faults.Get, Contains: "/p/", Delay: 5 * time.Minute},
+		"hanging":       {Delay: time.Minute, Err: blobstore.ErrUnavailable},
+		"forbidden":     {Err: blobstore.ErrForbidden},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inThreeRegions(t, func(c *cluster, cl *client.Client) {
 				ctx, shared, single := c.t.Context(), c.publishTo(cl, 1, "a", "b"), c.publishTo(cl, 2, "a")
-				c.regions["a"].store.Add(fault.rule)
+				c.regions["a"].store.Add(fault)
 				c.require(c.same(ctx, cl, shared))
-				c.awaitProblem(true, fault.kind, "a/main")
+				c.awaitProblem(true, "store", "a/main")
 
 				began := time.Now()
 				if c.require(c.same(ctx, cl, shared)); time.Since(began) > 2*time.Second {
@@ -194,14 +191,14 @@ func TestGrayStore(t *testing.T) {
 				if err := c.same(ctx, cl, single); !strings.Contains(fmt.Sprint(err), "store a/main") || time.Since(began) < 2*time.Minute {
 					c.t.Errorf("after %v: %v", time.Since(began), err)
 				}
-				if fault.kind == "store" { // the node cannot even open it
+				if fault.Contains == "" { // the node cannot even open it
 					c.stop(c.nodes[0])
 					c.start(c.nodes[0])
 					c.await(30*time.Second, "pull after a restart", func() error { return c.same(ctx, cl, shared) })
 				}
 
 				c.regions["a"].store.Heal()
-				c.awaitProblem(false, fault.kind, "a/main")
+				c.awaitProblem(false, "store", "a/main")
 				c.await(5*time.Second, "pull after the repair", func() error { return c.same(ctx, cl, single) })
 				c.awaitReplica(0, single, "a", "Completed", "")
 			})

@@ -69,6 +69,7 @@ func (l *liveness) checkProgress() {
 	l.checkRevocation(next)
 	l.checkImport()
 	l.checkScrub()
+	l.checkStoreViews(l.core[0])
 	if n := len(l.elections()) - elections; n > maxElections {
 		l.violate(leaderStays, "%d leaders were elected", n)
 	}

@@ -24,8 +24,18 @@ var errNoLeader = errors.New("the node has no leader")
 // detectionLimit is how long status may take to notice that a version is unreadable.
 const detectionLimit = 2 * time.Minute
 
+const storeViewsAgree property = "all views and guards agree about each store and replica"
+
+func (s *sim) checkStoreViews(m *machine) {
+	compare := func(ctx context.Context, c *session) error { return compareStoreViews(ctx, c.Client) }
+	if err := s.within(detectionLimit, func() error { return s.try(s.operator, m, compare) }); err != nil {
+		s.violate(storeViewsAgree, "at %s: %v", m.name, err)
+	}
+}
+
 // checkStatus requires that each version that status calls healthy can be pulled in all its regions.
 func (s *sim) checkStatus() {
+	s.checkStoreViews(s.nodes[0])
 	for _, v := range all(s, version.live, func(v version) bool { return !v.isRevoked() }) {
 		observer, m := s.nodeIn(), s.nodeIn(v.regions...)
 		err := s.within(detectionLimit, func() error {

@@ -193,8 +193,12 @@ func TestSiteOversizedUploadFillsOnlyOneStore(t *testing.T) {
 			request := v1.UploadRequest{ID: uuid.NewString(), Size: e.disk.Size(), Base: []string{"g/i/1.0.1"}}
 			same := func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }
 			options := publish.Options{Pool: buffer.New(32 << 20), Workers: 1, TempDir: c.dir}
-			for range 2 {
+			for attempt := range 2 {
 				_, _, err := cl.PublishDisk(c.t.Context(), same, e.disk, options, nil)
+				if capacity == 0 && attempt == 1 { // like the next build, a repetition tries a store of unknown size
+					c.check(err)
+					return
+				}
 				if !errors.Is(err, gallery.ErrLimit) || !strings.Contains(err.Error(), "no other store is known") {
 					c.t.Fatalf("got %v", err)
 				}

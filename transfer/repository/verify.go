@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/blobstore"
+	"loggia/blobstore/monitor"
 	"loggia/internal/digest"
 	"loggia/internal/uncached"
 	"loggia/transfer/chunk"
@@ -20,15 +21,19 @@ import (
 )
 
 // ObjectFault reports whether the error of a read is due to the object, and not to the store as a whole: the object is
-// missing or corrupt, or its reads fail while the store's identity can be read. A bucket's refusal is no such
-// fault: a policy, a download cap or a disabled key leaves the object intact.
+// missing or corrupt, or its reads fail while the store's monitor can read similar objects. Without a monitor, the store's
+// identity must be readable. A bucket's refusal is no such fault: a policy, a download cap or a disabled key leaves the
+// object intact.
 func (r *Repository) ObjectFault(ctx context.Context, err error) bool {
 	switch {
-	case err == nil || ctx.Err() != nil, errors.Is(err, ErrIndexUnavailable), errors.Is(err, ErrIndexSpace):
+	case err == nil || ctx.Err() != nil, errors.Is(err, ErrIndexUnavailable), errors.Is(err, ErrIndexSpace), blobstore.Unwritable(err):
 		return false
 	case Unreadable(err):
 		return true
 	case errors.Is(err, blobstore.ErrUnavailable), errors.Is(err, fs.ErrPermission):
+		if m := monitor.Of(r.Store); m != nil {
+			return m.CheckReads(ctx) == nil
+		}
 		_, err = ReadIdentity(ctx, r.Store)
 		return err == nil
 	}

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"loggia/blobstore"
@@ -41,7 +40,7 @@ func (t meteredTarget) Add(ctx context.Context, kind pack.Kind, lane uint64,
 // saveData makes the data of a job that ends with an error durable, so that the next lease can adopt it. It waits for as
 // long as the store needs, unless j.discard is called.
 func (j *job) saveData(w *repository.Writer, ended error) {
-	if ended == nil || w.Err() != nil || errors.Is(ended, blobstore.ErrFull) {
+	if ended == nil || w.Err() != nil || blobstore.Unwritable(ended) {
 		return
 	}
 	if err := w.Flush(j.writes); err != nil {

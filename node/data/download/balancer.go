@@ -18,8 +18,6 @@ const (
 	// failed zones in a row loses less than 2 s.
 	stallTimeout       = 750 * time.Millisecond
 	stallCheckInterval = stallTimeout / 10
-	// probeInterval is the minimum time between two probes of a store, and the timeout of each.
-	probeInterval = time.Second
 	// loadHalfLife is how fast past reads stop counting as load.
 	loadHalfLife = 5 * time.Second
 )
@@ -47,7 +45,6 @@ type demand struct {
 
 // balancer assigns reads to replicas by the load and health of their stores.
 type balancer struct {
-	probe func(context.Context, *gallery.Replica) error
 	repos *stores.RepositoryCache
 
 	mu     sync.Mutex
@@ -59,18 +56,10 @@ type storeLoad struct {
 	recent   float64 // chunks assigned, decayed until recentAt
 	recentAt time.Time
 	lastByte time.Time
-	down     bool // until a probe succeeds
-	probing  bool
-	probedAt time.Time
 }
 
-// markDown also aborts the store's other reads, so that they do not each wait for their own timeout.
-func (s *storeLoad) markDown() {
-	if s.down {
-		return
-	}
-	s.down = true
-	s.probedAt = time.Now()
+// abortReads ends the store's reads after one has failed or stalled, so that they do not each wait for their own timeout.
+func (s *storeLoad) abortReads() {
 	for a := range s.attempts {
 		if a.timeout == stallTimeout {
 			a.cancel(errStalled)
@@ -78,13 +67,7 @@ func (s *storeLoad) markDown() {
 	}
 }
 
-func (b *balancer) isDown(id gallery.StoreID) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.stores[id] != nil && b.stores[id].down
-}
-
-// refresh updates the load of a candidate's store, and probes the store if it is in doubt. b.mu is held.
+// refresh updates the load of a candidate's store. b.mu is held.
 func (b *balancer) refresh(c candidate, now time.Time) {
 	s := b.stores[c.row.Store]
 	if s == nil {
@@ -93,24 +76,6 @@ func (b *balancer) refresh(c candidate, now time.Time) {
 	}
 	s.recent *= math.Exp2(-float64(now.Sub(s.recentAt)) / float64(loadHalfLife))
 	s.recentAt = now
-	if !s.down && !c.avoided || s.probing || now.Sub(s.probedAt) < probeInterval {
-		return
-	}
-	s.probing = true
-	s.probedAt = now
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), probeInterval)
-		defer cancel()
-		err := b.probe(ctx, c.row)
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		s.probing = false
-		if err == nil {
-			s.down = false
-		} else {
-			s.markDown()
-		}
-	}()
 }
 
 func falseFirst(a, b bool) int {
@@ -129,15 +94,17 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 	defer b.mu.Unlock()
 
 	now := time.Now()
+	suspect := map[gallery.StoreID]bool{}
 	for _, c := range candidates {
 		b.refresh(c, now)
+		suspect[c.row.Store] = b.repos.Suspect(c.row.Store)
 	}
 
 	best := slices.MinFunc(candidates, func(x, y candidate) int {
 		sx := b.stores[x.row.Store]
 		sy := b.stores[y.row.Store]
-		order := cmp.Or(falseFirst(sx.down, sy.down), falseFirst(x.avoided, y.avoided), x.rank-y.rank,
-			falseFirst(x.otherZone, y.otherZone))
+		order := cmp.Or(falseFirst(suspect[x.row.Store], suspect[y.row.Store]), falseFirst(x.avoided, y.avoided),
+			x.rank-y.rank, falseFirst(x.otherZone, y.otherZone))
 		if d.chunks == 0 {
 			return order
 		}
@@ -197,7 +164,7 @@ func (a *attempt) EndWait(bytes int) {
 	}
 }
 
-// checkStall gives a store that still serves other reads twice the time, and does not mark it down.
+// checkStall gives a store that still serves other reads twice the time.
 func (a *attempt) checkStall() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -215,7 +182,7 @@ func (a *attempt) checkStall() {
 	}
 	limit := 2 * a.timeout
 	if time.Since(a.store.lastByte) >= stallTimeout {
-		a.store.markDown()
+		a.store.abortReads()
 		limit = a.timeout
 	}
 	if limit > 0 && silence >= limit || silence >= downTimeout && a.repos != nil && a.repos.Down(a.row.Store) != nil {
@@ -230,7 +197,7 @@ func (a *attempt) end(storeFailed bool) int64 {
 	a.timer.Stop()
 	delete(a.store.attempts, a)
 	if storeFailed {
-		a.store.markDown()
+		a.store.abortReads()
 	}
 	return a.bytes
 }

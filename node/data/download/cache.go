@@ -305,7 +305,7 @@ func (v cachedView) await(ctx context.Context, e *cacheEntry, loc index.Location
 			v.reader.cache.hitBytes.Add(int64(len(e.stored)))
 			return e.stored, nil
 		case <-time.After(stallTimeout / 4):
-			if b := v.reader.balancer; b.isDown(e.store) && !b.isDown(v.row.Store) {
+			if repos := v.reader.o.Repos; repos.Suspect(e.store) && !repos.Suspect(v.row.Store) {
 				v.reader.cache.abandon(e)
 				return v.ReadFrame(ctx, loc, nil)
 			}

@@ -137,18 +137,6 @@ func (s *replicaSet) attempt(ctx context.Context, candidates []candidate, d dema
 	return a.row.Store, err
 }
 
-// probeStore checks that a replica's store responds.
-func (r *Reader) probeStore(ctx context.Context, row *gallery.Replica) error {
-	repo, err := r.o.Repos.Repository(row.Repository())
-	if err != nil {
-		return err
-	}
-	if _, err = repo.Store.Stat(ctx, repo.Keys.Prefix()+"probe"); errors.Is(err, blobstore.ErrNotFound) {
-		return nil
-	}
-	return err
-}
-
 // Node implements manifest.Getter. Concurrent readers of a disk share one read of each node.
 func (s *replicaSet) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	for ctx.Err() == nil {

@@ -14,6 +14,7 @@ import (
 	"loggia/api/chunks"
 	"loggia/blobstore"
 	"loggia/blobstore/compose"
+	"loggia/blobstore/monitor"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/budget"
@@ -22,6 +23,7 @@ import (
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/manifest"
+	"loggia/transfer/repository"
 	"loggia/transfer/serve"
 	"loggia/transfer/serve/servetest"
 )
@@ -103,7 +105,9 @@ func newZones(t *testing.T, cacheBytes int64) *zones {
 	for i := range z.stores {
 		name := fmt.Sprint(i + 1)
 		state.Put(tx, &gallery.Store{ID: gallery.StoreID(name), Region: "a", Name: name, Zone: name, State: gallery.StoreOK})
-		repos.Add(gallery.StoreID(name), compose.Wrap(&z.stores[i], compose.Options{}))
+		watched := monitor.New(&z.stores[i], monitor.Options{IdentityKey: repository.IdentityKey})
+		go watched.Run(t.Context())
+		repos.Add(gallery.StoreID(name), compose.Wrap(watched, compose.Options{}))
 	}
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
@@ -176,7 +180,7 @@ func TestFailoverTakesUnderTwoSeconds(t *testing.T) {
 				}
 			}
 			z.stores[1].delay.Store(0)
-			time.Sleep(3 * probeInterval)
+			time.Sleep(10 * time.Second) // a probe that hangs must time out
 			z.readTogether(t, 1, z.disk, "2")
 			if c := z.readTogether(t, 1, z.disk, "2"); c[1] == 0 {
 				t.Errorf("the recovered store is not used: %.1f", c)
@@ -184,7 +188,6 @@ func TestFailoverTakesUnderTwoSeconds(t *testing.T) {
 			z.stores[1].delay.Store(int64(time.Hour))
 			z.stores[2].delay.Store(int64(2 * time.Second))
 			z.readTogether(t, 1, z.disk, "") // the only working store is slow
-			time.Sleep(2 * probeInterval)
 		})
 	}
 }

@@ -121,7 +121,7 @@ func New(o Options) *Reader {
 		batchSlots: admission.New(admission.Options{Capacity: slots}),
 		deltaSlots: admission.New(admission.Options{Capacity: slots, Headroom: true, StallTimeout: admission.StallTimeout}),
 	}
-	r.balancer = &balancer{probe: r.probeStore, repos: o.Repos, stores: map[gallery.StoreID]*storeLoad{}}
+	r.balancer = &balancer{repos: o.Repos, stores: map[gallery.StoreID]*storeLoad{}}
 	r.background, r.stop = context.WithCancel(context.Background())
 	return r
 }

@@ -71,12 +71,6 @@ func (d *directories) remounted(name string) bool {
 	return errors.Is(err, filesystem.ErrReplaced)
 }
 
-// missing reports whether remounted has seen that a store's directory is gone.
-func (d *directories) missing(name string) bool {
-	held, ok := d.byName.Load(name)
-	return ok && held.(*directory).lost
-}
-
 // createIfNew creates a filesystem store unless the cluster knows one of its name. The directory of a known store is
 // left alone: it may be a mount point, and a file system cannot always be mounted on one that has files.
 func (m *Manager) createIfNew(ctx context.Context, c config.Store) error {

@@ -78,9 +78,8 @@ func (q *DamageQueue) retest(ctx context.Context) {
 }
 
 func (r failedRead) blamesObject(ctx context.Context) bool {
-	store := r.repository.Store
 	repo, err := r.cache.Repository(r.repository)
-	if err != nil || r.cache.Down(store) != nil {
+	if err != nil || r.cache.Down(r.repository.Store) != nil {
 		return false
 	}
 	body, err := repo.Store.Get(ctx, r.key, r.offset, -1)
@@ -88,7 +87,7 @@ func (r failedRead) blamesObject(ctx context.Context) bool {
 		_, err = io.Copy(io.Discard, body)
 		_ = body.Close() // it was only read
 	}
-	return repo.ObjectFault(ctx, err) && r.cache.Down(store) == nil
+	return repo.ObjectFault(ctx, err)
 }
 
 // note ignores a finding that was reported within damageRepeatInterval, because a reader with an old index meets a bad

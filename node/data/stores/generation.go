@@ -58,7 +58,7 @@ func (m *Manager) checkUnused(ctx context.Context, name string, s blobstore.Stor
 			"restart this node. To replace the original cluster, stop all of its nodes and then restart this one. "+
 			"If that node is stolen, restore with --new-secrets --force"))
 	}
-	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), slowWrite) // the refusal can end ctx
+	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), ownerCheckTimeout) // the refusal can end ctx
 	defer cancel()
 	if err := s.Delete(cleanup, key); err != nil {
 		m.o.Log.Warn("could not delete a probe object", "store", name, "key", key, "error", err)

@@ -107,7 +107,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	if other := m.setServed(c.Name, s.id); other != "" {
 		return fmt.Errorf("it has the same %s as store %q; each store needs its own location", repository.IdentityKey, other)
 	}
-	m.inUse.Store(s.id, compose.Direct(s.writes.Store, retry.Default())) // SeesProbe must not queue behind transfers
+	m.inUse.Store(s.id, compose.Direct(s.store.bare, retry.Default())) // SeesProbe must not queue behind transfers
 	defer func() {
 		m.inUse.Delete(s.id)
 		if ctx.Err() == nil {
@@ -126,13 +126,10 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	watcher.Go(func() { _ = s.store.Run(watching) }) // ends only with the context
-	watcher.Go(func() { s.reads.watch(watching) })
-	m.readGuards.Store(s.id, s.reads)
-	defer m.readGuards.Delete(s.id)
-	monitored := monitoredStore{s.store, string(m.o.Region) + "/" + c.Name, s.reads, s.writes}
+	watcher.Go(func() { s.store.monitor.Run(watching) })
 	known := m.o.State.View().Store(s.id) != nil
 	if known { // reads must not wait for a leader
-		m.o.Ready(s.id, monitored)
+		m.o.Ready(s.id, s.store)
 	}
 	if err := m.checkAgainstCluster(ctx, c, s, written); err != nil {
 		return err
@@ -141,7 +138,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 		return err
 	}
 	if !known {
-		m.o.Ready(s.id, monitored)
+		m.o.Ready(s.id, s.store)
 	}
 	m.note(c.Name, nil)
 	m.o.Log.Info("store in service", "store", c.Name, "id", s.id, "kind", c.Kind)
@@ -202,12 +199,10 @@ func (m *Manager) monitor(ctx context.Context, name string, s *store, registered
 			if remounted && registered {
 				return errRemounted
 			}
-			if registered && m.dirs.missing(name) { // the retries of a read would delay the next check
-				continue
-			}
 
+			// The read has no retries. If it fails, the store's monitor repeats it.
 			bounded, cancel := context.WithTimeout(ctx, identityTimeout)
-			have, err := repository.ReadIdentity(bounded, s.store)
+			have, err := repository.ReadIdentity(bounded, s.store.monitor)
 			cancel()
 			cluster := m.o.State.View().Cluster()
 			if err == nil && registered && (have.Cluster != string(cluster.ID) || have.Generation > cluster.Generation) {

@@ -2,9 +2,9 @@ package stores
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -14,7 +14,6 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/metrics"
-	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
@@ -31,11 +30,13 @@ type log struct {
 	index uint64
 }
 
-func newLog(t *testing.T) *log {
+func newLog(t *testing.T) *log { return newLogAt(t, command.CurrentVersion) }
+
+func newLogAt(t *testing.T, version uint32) *log {
 	l := &log{m: machine.New()}
 	for _, c := range []command.Command{
 		&command.ClusterInit{Cluster: gallery.Cluster{ID: "cccccccc-0000-4000-8000-000000000001", Tenant: "aaaaaaaa-0000-4000-8000-000000000001",
-			Subscription: "bbbbbbbb-0000-4000-8000-000000000001", Generation: 1, Version: command.CurrentVersion}},
+			Subscription: "bbbbbbbb-0000-4000-8000-000000000001", Generation: 1, Version: version}},
 		&command.NodeJoin{Node: gallery.Node{ID: "00000001-0000-4000-8000-000000000001", Region: "a", Address: "127.0.0.1:1", Seat: gallery.SeatVoter}},
 	} {
 		if _, err := l.Report(t.Context(), c); err != nil {
@@ -113,15 +114,13 @@ func TestTwoNodesOpenANewStore(t *testing.T) {
 	})
 }
 
-func TestReasonOfAFullStore(t *testing.T) {
-	for capacity, want := range map[blobstore.Capacity]string{
-		{Known: true, Free: 10}:   "reserve of 100 B",
-		{Known: true, Free: 1000}: "rejected a write",
-		{}:                        "rejected a write",
-	} {
-		_, reason, _ := health(reserve.State{Status: reserve.Full, Capacity: capacity, Floor: 100, AtFloor: capacity.Free == 10})
-		if !strings.Contains(reason, want) {
-			t.Errorf("%+v: %q, want %q", capacity, reason, want)
+func TestStoreAtItsReserveIsFull(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newLog(t)
+		n := startNode(t, l, l, memory.New(time.Now, 1<<30+1<<20))
+		if err := n.Put(t.Context(), "k", make([]byte, 2<<20)); !errors.Is(err, blobstore.ErrFull) {
+			t.Fatal(err)
 		}
-	}
+		wantState(t, l, time.Minute, gallery.StoreFull, "reserve of 1")
+	})
 }

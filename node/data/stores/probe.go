@@ -7,21 +7,17 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"loggia/blobstore"
+	"loggia/blobstore/monitor"
 	"loggia/blobstore/probe"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/config"
+	"loggia/node/data/catalog"
 	"loggia/node/raftclient"
 	"loggia/transfer/repository"
-)
-
-// The pause between tests of a store's writes is 10% of the time for which they have failed, within these limits.
-const (
-	minTestPause = 5 * time.Second
-	maxTestPause = time.Minute
-	// A write that gets no response may hold a thread of the server, which reads need too.
-	maxBlockedTestPause = 5 * time.Minute
 )
 
 // previousProbe returns the results with which a store is registered, or nil.
@@ -33,31 +29,49 @@ func (m *Manager) previousProbe(id gallery.StoreID) *probe.Abilities {
 	return &previous
 }
 
-// admit returns the id of a store of this cluster. A registered store passes even if its writes fail.
-func (m *Manager) admit(ctx context.Context, c config.Store, g *writeGuard, cluster *gallery.Cluster) (gallery.StoreID, error) {
-	have, err := repository.ReadIdentity(ctx, withBriefRetries(g.Store))
+func (m *Manager) monitorOptions() monitor.Options {
+	return monitor.Options{IdentityKey: repository.IdentityKey, ProbeKey: probeKey(m.o.Self, "write"), Metadata: catalog.Prefix}
+}
+
+// admission describes a store of this cluster before it enters service.
+type admission struct {
+	id         gallery.StoreID
+	writes     *monitor.Fault
+	generation *pendingGeneration // nil if the store had the current one
+}
+
+// admit checks that a store belongs to this cluster. A registered store passes even if its writes fail.
+func (m *Manager) admit(ctx context.Context, c config.Store, bare blobstore.Store, cluster *gallery.Cluster) (admission, error) {
+	have, err := repository.ReadIdentity(ctx, withBriefRetries(bare))
 	if err != nil && !errors.Is(err, repository.ErrNoIdentity) {
-		return "", err
+		return admission{}, err
 	}
-	id := gallery.StoreID(have.Store)
+	out := admission{id: gallery.StoreID(have.Store)}
 	ours := have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation <= cluster.Generation
-	if ours && m.previousProbe(id) != nil {
-		if have.Generation < cluster.Generation {
-			have.Generation = cluster.Generation
-			g.raiseGeneration = func(ctx context.Context, s blobstore.Store) error { return m.raiseGeneration(ctx, c.Name, s, have) }
-		}
-		if err := g.test(ctx); g.failed() == nil {
-			return id, err
-		}
-		g.testDue.Poke()
-		return id, nil
+	if !ours || m.previousProbe(out.id) == nil {
+		out.id, err = m.identify(ctx, c, withBriefRetries(bare), cluster)
+		return out, err
 	}
-	return m.identify(ctx, c, withBriefRetries(g.Store), cluster)
+
+	checking, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	if have.Generation < cluster.Generation {
+		have.Generation = cluster.Generation
+		out.generation = &pendingGeneration{lock: semaphore.NewWeighted(1), write: func(ctx context.Context, s blobstore.Store) error {
+			err := m.raiseGeneration(ctx, c.Name, s, have)
+			if errors.Is(err, errInUse) {
+				stop(err)
+			}
+			return err
+		}}
+	}
+	out.writes, err = monitor.New(out.generation.guard(bare), m.monitorOptions()).CheckWrites(checking)
+	return out, err
 }
 
 // probeStore tests a store and logs the warnings.
-func (m *Manager) probeStore(ctx context.Context, name string, id gallery.StoreID, g *writeGuard) (probe.Abilities, error) {
-	found, err := probe.Probe(ctx, g.Store, probe.Options{Now: time.Now, Previous: m.previousProbe(id), ReadOnly: g.failed() != nil})
+func (m *Manager) probeStore(ctx context.Context, name string, bare blobstore.Store, a admission) (probe.Abilities, error) {
+	found, err := probe.Probe(ctx, bare, probe.Options{Now: time.Now, Previous: m.previousProbe(a.id), ReadOnly: a.writes != nil})
 	if err != nil {
 		return found, err
 	}
@@ -75,14 +89,14 @@ const settingsInterval = time.Minute
 func (m *Manager) watchSettings(ctx context.Context, c config.Store, s *store) {
 	seen := s.abilities.Warnings
 	for pause := settingsInterval; backoff.Sleep(ctx, pause) == nil; {
-		warnings, err := bucketWarnings(ctx, s.writes)
+		warnings, err := bucketWarnings(ctx, s.store.bare)
 		pause = settingsInterval
 		if err != nil {
 			continue
 		}
 		if !slices.Equal(warnings, seen) {
 			seen = warnings
-			pause = minTestPause
+			pause = identityInterval
 			continue
 		}
 		if slices.Equal(warnings, s.abilities.Warnings) {
@@ -100,52 +114,15 @@ func (m *Manager) watchSettings(ctx context.Context, c config.Store, s *store) {
 }
 
 // bucketWarnings reads the bucket's settings. It fails during an outage.
-func bucketWarnings(ctx context.Context, g *writeGuard) (warnings []string, _ error) {
+func bucketWarnings(ctx context.Context, bare blobstore.Store) (warnings []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
 	defer cancel()
-	if advisor, ok := g.Store.(blobstore.Advisor); ok {
+	if advisor, ok := bare.(blobstore.Advisor); ok {
 		warnings = advisor.Warnings(ctx)
 	}
 	if len(warnings) == 0 {
 		return nil, nil
 	}
-	return warnings, g.tryRead(ctx)
-}
-
-// watchWrites tests a store's writes whenever one fails or is slow, and then until they work again.
-func (m *Manager) watchWrites(ctx context.Context, name string, s *store) {
-	for ctx.Err() == nil {
-		select {
-		case <-s.writes.testDue:
-			s.changed.Poke() // real writes may have decided already, and the test takes a while
-			m.awaitWrites(ctx, name, s)
-			_ = backoff.Sleep(ctx, minTestPause)
-		case <-ctx.Done():
-		}
-	}
-}
-
-// awaitWrites returns when a test write succeeds or ctx ends.
-func (m *Manager) awaitWrites(ctx context.Context, name string, s *store) {
-	var logged *writeFailure
-	for began := time.Now(); s.writes.test(ctx) != nil; {
-		failure := s.writes.failed()
-		limit := maxTestPause
-		if failure != nil && failure != logged {
-			m.o.Log.Warn("the store serves only reads", "store", name, "error", failure.cause)
-			logged = failure
-		}
-		if failure != nil && failure.blocked() {
-			limit = maxBlockedTestPause
-		}
-		s.changed.Poke()
-		if backoff.Sleep(ctx, min(max(time.Since(began)/10, minTestPause), limit)) != nil {
-			return
-		}
-	}
-	if logged != nil {
-		m.o.Log.Info("the store accepts writes again", "store", name)
-		s.store.Space.Check(ctx) // forgets the rejected writes
-	}
-	s.changed.Poke()
+	_, err := repository.ReadIdentity(ctx, withBriefRetries(bare))
+	return warnings, err
 }

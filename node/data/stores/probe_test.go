@@ -21,7 +21,7 @@ func TestRestartWithFullStore(t *testing.T) {
 		l, bucket := newLog(t), memory.New(time.Now, 1<<40)
 		for _, s := range []blobstore.Store{bucket, faults.New(bucket, faults.Rule{Op: faults.Put, Err: blobstore.ErrFull})} {
 			k := New(Options{
-				Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
+				Self: "00000001-0000-4000-8000-000000000001", Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
 				State: l.m, Reads: nodetest.Barrier(nil), Reports: l,
 				Ready: func(gallery.StoreID, blobstore.Store) {}, Log: slog.New(slog.DiscardHandler),
 				Dial: func(config.Store) (blobstore.Store, error) { return s, nil },

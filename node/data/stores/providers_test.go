@@ -2,6 +2,7 @@ package stores
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"slices"
@@ -107,7 +108,7 @@ func TestStrictBucket(t *testing.T) {
 
 	server.TakeRequests()
 	s.store.Space.Check(t.Context())
-	if _, err := bucketWarnings(t.Context(), s.writes); err != nil {
+	if _, err := bucketWarnings(t.Context(), s.store.bare); err != nil {
 		t.Fatal(err)
 	}
 	if idle := server.TakeRequests(); slices.Contains(idle, fakes3.ListObjects) || slices.Contains(idle, fakes3.HeadBucket) {
@@ -115,9 +116,9 @@ func TestStrictBucket(t *testing.T) {
 	}
 
 	server.SetRules(fakes3.Refuse(fakes3.ExpiredToken))
-	s.store.Space.Check(t.Context())
-	if state, reason, _ := s.health(); state != gallery.StoreForbidden || !strings.Contains(reason, fakes3.ExpiredToken.Message) {
-		t.Errorf("the store is %s: %s", state, reason)
+	err = s.store.monitor.CheckReads(t.Context())
+	if !errors.Is(err, blobstore.ErrForbidden) || !strings.Contains(err.Error(), fakes3.ExpiredToken.Message) {
+		t.Errorf("the probe of reads: %v", err)
 	}
 }
 

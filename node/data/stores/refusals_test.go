@@ -34,7 +34,7 @@ func (s *choosyStore) Put(ctx context.Context, key string, data []byte) error {
 func (n testNode) putPack(ctx context.Context) (err error) {
 	for began := time.Now(); time.Since(began) < 10*time.Minute; time.Sleep(2 * time.Second) {
 		_ = n.Put(ctx, "record", make([]byte, 100))
-		if err = n.Put(ctx, "pack", make([]byte, 16<<10)); err == nil || errors.Is(err, blobstore.ErrFull) {
+		if err = n.Put(ctx, "pack", make([]byte, 16<<10)); err == nil || blobstore.Unwritable(err) {
 			break
 		}
 	}
@@ -64,12 +64,12 @@ func TestStoreThatRefusesOnlyPacks(t *testing.T) {
 				}
 
 				bucket.healed.Store(false)
-				if err := n.putPack(t.Context()); !errors.Is(err, blobstore.ErrFull) || !strings.Contains(err.Error(), "the cause") {
-					t.Fatalf("got %v, want ErrFull with the cause", err)
+				if err := n.putPack(t.Context()); !errors.Is(err, blobstore.ErrReadOnly) || !strings.Contains(err.Error(), "the cause") {
+					t.Fatalf("got %v, want ErrReadOnly with the cause", err)
 				}
 				lasts := 5 * time.Minute
 				if bucket.byKey {
-					lasts = refusalHold - time.Second
+					lasts = time.Minute - time.Second
 				}
 				wantState(t, l, lasts, gallery.StoreFull, "the cause")
 

@@ -18,7 +18,7 @@ func (c *RepositoryCache) KeepsDeleted(ctx context.Context, id gallery.StoreID, 
 	if !monitored {
 		return false, nil
 	}
-	retainer, ok := s.writes.Store.(blobstore.Retainer)
+	retainer, ok := s.bare.(blobstore.Retainer)
 	if !ok {
 		return false, nil
 	}

@@ -91,6 +91,9 @@ function summary({ regions, members, voters, reachable, quorum }) {
     ['Voters reachable', `${reachable} of ${voters.length}`, `Quorum is ${quorum}`]);
 }
 
+/** A store is called full only if it lacks space. @param {Store} store */
+const stateLabel = ({ state, cause = 'noSpace' }) => (state === 'full' && cause !== 'noSpace' ? 'read-only' : state);
+
 /** Stores that need attention come first. @param {Cluster} cluster @param {Map<string, StoreUsage | undefined>} usage */
 function stores({ regions }, usage) {
   const urgency = (/** @type {Store} */ store) => (store.state === 'ok' ? Number(freeFraction(store) < LOW_SPACE) : 2);
@@ -98,10 +101,10 @@ function stores({ regions }, usage) {
     title: 'Stores',
     columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Space'],
     items: regions.flatMap((region) => region.stores.map((store) => ({ ...store, region: region.name }))).sort((a, b) => urgency(b) - urgency(a)),
-    texts: (store) => [store.region, store.name, store.zone, store.state, `${store.region}/${store.name}`],
+    texts: (store) => [store.region, store.name, store.zone, stateLabel(store), `${store.region}/${store.name}`],
     row: (store) => [
       store.region, store.name, store.zone ?? '–', `${store.class}, ${store.kind}`,
-      [badge(store.state === 'ok' ? 'ok' : 'bad', store.state), store.draining && badge('warn', 'draining'),
+      [badge(store.state === 'ok' ? 'ok' : 'bad', stateLabel(store)), store.draining && badge('warn', 'draining'),
         store.reason && prose(detail(store.reason)), usageNote(usage.get(`${store.region}/${store.name}`))],
       [store.totalBytes
         ? [bar(freeFraction(store) < LOW_SPACE ? 'warn' : 'info', 'Used space', 1 - freeFraction(store)),

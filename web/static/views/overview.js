@@ -55,7 +55,7 @@ function countTiles({ allHosts: { total, failed, revoked }, hosts = [], stoppedR
   const items = total
     ? [['Failed hosts', value(failed, firstWith('failed')), among], ['Hosts with a revoked version', value(revoked, firstWith('revoked')), among]]
     : [];
-  if (stores) items.push(['Full stores', value(stores.filter(({ state }) => state === 'full').length, href('/cluster')), `of ${count(stores.length, 'store')}`]);
+  if (stores) items.push(['Full stores', value(stores.filter(({ state, cause = 'noSpace' }) => state === 'full' && cause === 'noSpace').length, href('/cluster')), `of ${count(stores.length, 'store')}`]);
   return items.length > 0 && tiles(...items);
 }
 

@@ -150,7 +150,7 @@ func regionTable(list ...v1.Region) output.Table {
 			if s.Total > 0 {
 				free, total = printable.Size(s.Free), printable.Size(s.Total)
 			}
-			state := s.State
+			state := s.Label()
 			if s.Reason != "" {
 				state += " (" + s.Reason + ")"
 			}

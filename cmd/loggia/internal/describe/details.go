@@ -122,9 +122,9 @@ func LimitSide(region, node string) string {
 
 func StoreStateText(s v1.Store) string {
 	if s.Draining {
-		return s.State + ", draining"
+		return s.Label() + ", draining"
 	}
-	return s.State
+	return s.Label()
 }
 
 // OwnerVariables returns the variables with which programs log in as the owner.

@@ -30,10 +30,15 @@ func storePut(e *apply.Entry, c *command.StorePut) (*gallery.Store, error) {
 		row.Created = old.Created
 		row.Draining = old.Draining
 		row.Nodes = nodeSet(old.Nodes, row.Nodes)
+		row.Access = old.Access
 	}
 	if row.State == "" {
 		row.State = gallery.StoreOK
 	}
+	for _, node := range c.Store.Nodes {
+		row.SetAccess(c.Store.AccessOf(node))
+	}
+	judge(e.View, &row)
 
 	if e.Knows(feature.Adoption) && !e.Cluster().Recovered.IsZero() && e.Store(row.ID) == nil {
 		ReindexUnknownRepositories(e.Tx, &row)
@@ -62,11 +67,30 @@ func storeSetState(e *apply.Entry, c *command.StoreSetState) (*apply.None, error
 	if len(c.Abilities) > 0 {
 		row.Abilities = c.Abilities
 	}
+	if c.Access != nil {
+		row.SetAccess(*c.Access)
+		judge(e.View, &row)
+	}
 	state.Put(e.Tx, &row)
 	if row.State != old.State || row.Capacity != old.Capacity && awaitsSpace(e.View, row.Region) {
 		placeRegion(e.Tx, row.Region)
 	}
 	return nil, nil
+}
+
+// judge derives a store's state from the verdicts of its nodes. It forgets those of nodes that have left the cluster.
+func judge(view *state.View, row *gallery.Store) {
+	untracked := len(row.Nodes) == 0 && row.Unserved == "" // no node has reported on it since an upgrade
+	if untracked || !apply.Knows(view, feature.StoreVerdicts) {
+		return
+	}
+	for _, a := range row.Access {
+		if view.Node(a.Node) == nil {
+			row.SetAccess(gallery.StoreAccess{Node: a.Node})
+		}
+	}
+	condition, fault := row.Judge()
+	row.State, row.Reason = condition, fault.Reason
 }
 
 // awaitsSpace reports whether a region has a replica that could leave a store without space for another one.
@@ -160,6 +184,7 @@ func SetServed(tx *state.Tx, region gallery.RegionName, c *command.StoresServed)
 		case row.Unserved == "":
 			row.Unserved = unserved
 		}
+		judge(tx.View, &row)
 		state.Put(tx, &row)
 	}
 	placeRegion(tx, region)

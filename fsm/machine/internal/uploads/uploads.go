@@ -89,7 +89,8 @@ func writableStore(view *state.View, upload gallery.UploadID, id gallery.StoreID
 	case s == nil || s.Region != region:
 		return nil, apply.Invalid(name, "store", "no store %s in region %q", id, region)
 	case s.State != gallery.StoreOK:
-		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is %s: %s", s.Name, s.State, s.Reason)
+		condition, reason := s.Describe()
+		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is %s: %s", s.Name, condition, reason)
 	case s.Draining:
 		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is draining", s.Name)
 	}

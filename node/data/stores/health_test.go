@@ -15,6 +15,8 @@ import (
 	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/config"
 	"loggia/node/nodetest"
 	"loggia/node/raftclient"
@@ -32,9 +34,14 @@ type testNode struct {
 // startNode returns once the store is in service.
 func startNode(t *testing.T, l *log, reports raftclient.Reporter, bucket blobstore.Store) testNode {
 	t.Helper()
+	return startNodeAs(t, l, reports, bucket, "00000001-0000-4000-8000-000000000001")
+}
+
+func startNodeAs(t *testing.T, l *log, reports raftclient.Reporter, bucket blobstore.Store, self gallery.NodeID) testNode {
+	t.Helper()
 	ready := make(chan blobstore.Store, 1)
 	k := New(Options{
-		Self: "00000001-0000-4000-8000-000000000001", Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
+		Self: self, Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
 		State: l.m, Reads: nodetest.Barrier(nil), Reports: reports,
 		Ready: func(_ gallery.StoreID, s blobstore.Store) { ready <- s }, Log: slog.New(slog.DiscardHandler),
 		Dial: func(config.Store) (blobstore.Store, error) { return bucket, nil },
@@ -80,8 +87,13 @@ func TestStoreWhoseWritesFail(t *testing.T) {
 				bucket.Add(rule)
 				refuses := func() {
 					t.Helper()
-					if err := n.Put(t.Context(), "k", nil); !errors.Is(err, blobstore.ErrFull) || !strings.Contains(err.Error(), reason) {
-						t.Fatalf("put: got %v, want ErrFull with the reason", err)
+					err := n.Put(t.Context(), "k", nil)
+					if !blobstore.Unwritable(err) || !strings.Contains(err.Error(), reason) {
+						t.Fatalf("put: got %v, want a refusal with the reason", err)
+					}
+					noSpace := l.m.View().Stores("a")[0].Cause() == gallery.CauseNoSpace
+					if want := reason == "over quota"; errors.Is(err, blobstore.ErrFull) != want || noSpace != want {
+						t.Fatalf("%v counts as a lack of space: %t", err, noSpace)
 					}
 					if _, err := repository.ReadIdentity(t.Context(), n); err != nil {
 						t.Fatal(err)
@@ -93,7 +105,7 @@ func TestStoreWhoseWritesFail(t *testing.T) {
 				if err := n.Put(bounded, "k", nil); err == nil || bounded.Err() != nil || !strings.Contains(err.Error(), reason) {
 					t.Fatalf("first put: %v", err)
 				}
-				time.Sleep(throttleTimeout + 10*time.Second)
+				time.Sleep(2*time.Minute + 20*time.Second)
 				refuses()
 				n.stop()
 				n = startNode(t, l, l, bucket)
@@ -167,14 +179,56 @@ func TestIdleNodeDoesNotCallAFullStoreOK(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
 		writer := startNode(t, l, l, bucket)
-		startNode(t, l, l, bucket)
+		startSecondNode(t, l, bucket)
 		bucket.Add(faults.Rule{Op: faults.Put, Err: blobstore.ErrForbidden})
 		_ = writer.Put(t.Context(), "k", nil)
+		time.Sleep(30 * time.Second)
 		wantState(t, l, 11*time.Minute, gallery.StoreFull, "denied")
 		writer.stop()
 		bucket.Heal()
 		time.Sleep(2 * time.Minute)
 		wantState(t, l, time.Minute, gallery.StoreOK, "")
+	})
+}
+
+func startSecondNode(t *testing.T, l *log, bucket blobstore.Store) testNode {
+	t.Helper()
+	second := gallery.Node{ID: "00000002-0000-4000-8000-000000000001", Region: "a", Address: "127.0.0.1:2", Seat: gallery.SeatVoter}
+	token := gallery.JoinToken{ID: "00000003-0000-4000-8000-000000000001", Hash: digest.Of(nil), Region: "a", Seat: second.Seat,
+		Expires: time.Now().Add(time.Hour), Uses: 1}
+	for _, c := range []command.Command{&command.JoinTokenPut{Token: token}, &command.NodeJoin{Node: second, Token: token.ID, Hash: token.Hash}} {
+		if _, err := l.Report(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return startNodeAs(t, l, l, bucket, second.ID)
+}
+
+// During a rolling upgrade, the store's row has one state and no verdicts.
+func TestSharedStoreAcrossTheUpgrade(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l, bucket := newLogAt(t, feature.StoreVerdicts-1), memory.New(time.Now, 1<<40)
+		first, second := faults.New(bucket), faults.New(bucket)
+		startNode(t, l, l, first)
+		startSecondNode(t, l, second)
+		settlesAs := func(state gallery.StoreState, verdicts int) {
+			t.Helper()
+			time.Sleep(time.Minute)
+			wantState(t, l, 11*time.Minute, state, "")
+			if row := l.m.View().Stores("a")[0]; len(row.Access) != verdicts {
+				t.Fatalf("the verdicts are %+v, want %d", row.Access, verdicts)
+			}
+		}
+		first.Add(faults.Rule{Err: blobstore.ErrUnavailable})
+		settlesAs(gallery.StoreOK, 0)
+		second.Add(faults.Rule{Err: blobstore.ErrUnavailable})
+		settlesAs(gallery.StoreUnavailable, 0)
+		if _, err := l.Report(t.Context(), &command.ClusterSetVersion{Version: feature.StoreVerdicts}); err != nil {
+			t.Fatal(err)
+		}
+		settlesAs(gallery.StoreUnavailable, 2)
+		first.Heal()
+		settlesAs(gallery.StoreOK, 1)
 	})
 }
 
@@ -197,7 +251,7 @@ func TestStateIsReportedAfterAnElection(t *testing.T) {
 		n := startNode(t, l, leaderless{l, time.Now().Add(time.Second / 2), time.Now().Add(time.Minute)}, bucket)
 		bucket.Add(faults.Rule{Err: blobstore.ErrForbidden})
 		_ = n.Put(t.Context(), "k", nil)
-		time.Sleep(time.Minute + reportRetry)
+		time.Sleep(time.Minute + identityInterval)
 		wantState(t, l, time.Minute, gallery.StoreForbidden, "")
 	})
 }

@@ -1,0 +1,155 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/blobstore"
+	"loggia/gallery"
+	"loggia/node/health"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
+)
+
+// storeProblemCodes maps the label of a store to the problem that status and doctor must list.
+var storeProblemCodes = map[string]string{
+	"full": health.StoreFull.Code, "read-only": health.StoreReadOnly.Code,
+	"forbidden": health.StoreDown.Code, "unavailable": health.StoreDown.Code,
+}
+
+// compareStoreViews fails unless the list of stores, the regions, the problems, the replicas and the last copies agree
+// about each store. It makes 2 requests, so the caller must repeat it while the state changes.
+func compareStoreViews(ctx context.Context, cl *client.Client) error {
+	list, err := cl.Stores(ctx, "")
+	if err != nil {
+		return err
+	}
+	status, err := cl.QueryStatus(ctx, v1.StatusQuery{})
+	if err != nil {
+		return err
+	}
+	var wrong []error
+	for _, s := range list.Value {
+		if err := errors.Join(compareStoreState(status, s), compareReplicas(status, s)); err != nil {
+			wrong = append(wrong, fmt.Errorf("store %s/%s is %s, but %w", s.Region, s.Name, s.Label(), err))
+		}
+	}
+	return errors.Join(wrong...)
+}
+
+func compareStoreState(status v1.Status, s v1.StoreStatus) error {
+	if len(s.Nodes) == 0 && s.State != "unavailable" {
+		return errors.New("no node serves it")
+	}
+	for _, region := range status.Regions {
+		for _, shown := range region.Stores {
+			if shown.ID == s.ID && shown.Label() != s.Label() {
+				return fmt.Errorf("its region shows it as %s", shown.Label())
+			}
+		}
+	}
+	listed := ""
+	for _, p := range status.Problems {
+		if p.Store == s.Region+"/"+s.Name && slices.Contains([]string{health.StoreFull.Code, health.StoreReadOnly.Code, health.StoreDown.Code}, p.Code) {
+			listed = p.Code
+		}
+	}
+	if listed != storeProblemCodes[s.Label()] {
+		return fmt.Errorf("its problem is %q", listed)
+	}
+	return nil
+}
+
+func compareReplicas(status v1.Status, s v1.StoreStatus) error {
+	readable := s.State == "ok" || s.State == "full"
+	for _, version := range status.Versions {
+		name := version.Gallery + "/" + version.Image + "/" + version.Name
+		here, elsewhere := map[string]bool{}, map[string]bool{} // by disk
+		for _, region := range version.Regions {
+			for _, r := range region.Replicas {
+				servable := r.State == "Completed" || r.State == "Retiring"
+				outage := r.Unavailable && (r.Reason == "StoreUnavailable" || r.Reason == "StoreForbidden")
+				switch {
+				case region.Region != s.Region || r.Store != s.Name:
+					elsewhere[r.Disk] = elsewhere[r.Disk] || servable
+				case servable && !readable, outage && readable:
+					return fmt.Errorf("its replica of %s is %s %s", name, r.State, r.Reason)
+				case servable || outage:
+					here[r.Disk] = true
+				}
+			}
+		}
+		guarded := slices.ContainsFunc(s.LastCopies, func(last string) bool { return strings.Contains(last, name) })
+		for disk := range here {
+			if !elsewhere[disk] && !guarded {
+				return fmt.Errorf("%s has no other readable replica, and is not among the last copies %v", name, s.LastCopies)
+			}
+		}
+	}
+	return nil
+}
+
+// Each fault of a store shows as one state in all views, and the guard of a removal follows that state. Region b has 2
+// nodes, of which one stays idle.
+func TestStoreViewsAndGuardsAgree(t *testing.T) {
+	for name, fault := range map[string]struct {
+		rule         faults.Rule
+		label, cause string
+	}{
+		"denied packs":   {faults.Rule{Op: faults.Get, Contains: "/p/", Err: blobstore.ErrForbidden}, "forbidden", "denied"},
+		"failing packs":  {faults.Rule{Op: faults.Get, Contains: "/p/", Err: blobstore.ErrUnavailable}, "unavailable", "failing"},
+		"only 503":       {faults.Rule{Err: blobstore.ErrThrottled}, "unavailable", "failing"},
+		"denied writes":  {faults.Rule{Op: faults.Put, Err: blobstore.ErrForbidden}, "read-only", "denied"},
+		"hanging writes": {faults.Rule{Op: faults.Put, Delay: 3 * time.Minute, Err: blobstore.ErrUnavailable}, "read-only", "silent"},
+		"no space":       {faults.Rule{Op: faults.Put, Err: blobstore.ErrFull}, "full", "noSpace"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := found(t, 1, "c1", "a1", "b1", "b2")
+				c.prepare()
+				ctx, cl, inB := t.Context(), c.client("a"), c.clientOf("b", c.nodes[2])
+				defer cl.Close()
+				defer inB.Close()
+				awaitStore := func(label, cause string) {
+					t.Helper()
+					c.await(3*time.Minute, "the views", func() error {
+						s, err := cl.Store(ctx, "b", "main")
+						if err != nil || s.Label() != label || s.Cause != cause {
+							return errors.Join(err, fmt.Errorf("b/main is %s (%s): %s", s.Label(), s.Cause, s.Reason))
+						}
+						return errors.Join(compareStoreViews(ctx, cl), compareStoreViews(ctx, inB))
+					})
+				}
+				e := c.publishTo(cl, 1, "a", "b")
+				c.regions["b"].store.Add(fault.rule)
+				c.require(c.same(ctx, inB, e))
+				if fault.rule.Op == faults.Put {
+					c.require((&person{c: c, region: "a", r: rand.New(rand.NewPCG(1, 2)), book: &book{}, serial: 2, targets: []string{"a", "b"}}).publish(ctx, cl))
+				}
+				awaitStore(fault.label, fault.cause)
+
+				s, err := cl.Store(ctx, "a", "main")
+				if guarded := slices.Contains(s.LastCopies, "g/i/"+e.name); err != nil || guarded == (fault.rule.Op == faults.Put) {
+					t.Errorf("the last copies in a/main are %v: %v", s.LastCopies, err)
+				}
+				if _, err := cl.RemoveStore(ctx, "a", "main", v1.StoreRemoval{Lost: true}); !errors.Is(err, gallery.ErrInUse) {
+					t.Fatalf("the removal of the store with the last copies: %v", err)
+				}
+				if s, err := cl.Store(ctx, "b", "main"); err != nil || s.Damaged > 0 {
+					t.Errorf("the fault of the store counts as %d damaged replicas: %v", s.Damaged, err)
+				}
+
+				c.regions["b"].store.Heal()
+				awaitStore("ok", "")
+			})
+		})
+	}
+}
