@@ -171,7 +171,7 @@ var bugs = []bug{
 	{name: "hosts: one whose scope has lapsed is not counted", file: "node/hostview/query.go", pkg: "node/hostview", tests: ".",
 		right: "|| !follows(host, n, r):", wrong: "|| !f.reads(host, n):"},
 	{name: "hosts: a page has any size", file: "node/hostview/query.go", pkg: "node/hostview", tests: ".",
-		right: "|| pageBytes >= maxPageBytes:", wrong: "|| pageBytes < 0:"},
+		right: "if pageBytes >= maxPageBytes {", wrong: "if pageBytes < 0 {"},
 	{name: "an upload uses a base that the caller may not read", rule: "S2", file: "node/data/upload/bases.go", pkg: "node/data/upload", tests: ".",
 		right: "return err == nil\n", wrong: "return true\n"},
 }
