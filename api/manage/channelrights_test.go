@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/apitable"
 )
@@ -108,6 +109,17 @@ func TestPromoterChangesNoCondition(t *testing.T) {
 	mover(204, "DELETE "+devPath, "")
 }
 
+func TestStartedRolloutOutlastsARollbackOfTheRequiredChannel(t *testing.T) {
+	f, _ := newRolloutFixture(t)
+	f.operator(200, "PUT "+devPath, `{"version":"1.0.0"}`)
+	f.operator(200, "PUT "+devPath, `{"version":"5.0.0"}`)
+	f.operator(200, "PUT "+stablePath, `{"requiredChannel":"dev"}`)
+	f.operator(200, "POST "+stablePath+"/rollout", `{"version":"5.0.0","waves":["100%"]}`)
+	f.operator(200, "POST "+devPath+"/rollback", `{}`)
+	f.Apply(&command.RolloutAdvance{Of: command.RolloutTarget{Image: f.Machine.View().AllChannels()[0].Image, Channel: "stable"}})
+	f.operator(200, "GET /galleries/g/images/i/versions/stable?region=north", "", `"5.0.0"`)
+}
+
 func TestDeletedChannelTakesItsRolesAlong(t *testing.T) {
 	f, _ := newRolloutFixture(t)
 	ofDev, ofSimilar := f.promoterOf("dev"), f.promoterOf("dev-2")
@@ -126,7 +138,7 @@ func TestRequestKeepsTheReleasePeriodsThatItOmits(t *testing.T) {
 		f.operator(400, request, `{"keepReleasedSeconds":{"Stable":3600}}`, "not the name of a channel")
 	}
 	f.operator(200, "PUT "+path, `{"maxVersions":9,"keepReleasedSeconds":{"stable":3600}}`)
-	f.operator(200, "POST "+path+"/preview", `{"maxVersions":2}`, `"stable":3600`, "on channel stable on ")
+	f.operator(200, "POST "+path+"/preview", `{"maxVersions":2}`, `"stable":3600`, "served by channel stable until ")
 	f.operator(200, "PUT "+path, `{"maxVersions":8}`, `"stable":3600`)
 	f.operator(200, "PUT "+path, `{"keepReleasedSeconds":{}}`)
 	images := f.Machine.View().Artifacts(f.Machine.View().AllChannels()[0].Image.GalleryRef)

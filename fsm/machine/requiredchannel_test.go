@@ -62,7 +62,7 @@ func TestRequiredChannelMustHaveServed(t *testing.T) {
 }
 
 func TestRequiredChannelBlocksNoWayBack(t *testing.T) {
-	r := channelHarness(t, 5)
+	r := channelHarness(t, 4)
 	for patch := 1; patch <= 4; patch++ {
 		r.do(setStable(patch))
 	}
@@ -72,14 +72,6 @@ func TestRequiredChannelBlocksNoWayBack(t *testing.T) {
 	r.wantResolved("stable", "2 2")
 	r.do(setStable(1))
 	r.refuseRelease(4, "does not exist")
-
-	r.do(setStaging(1))
-	r.do(setStaging(5))
-	r.startRollout(5)
-	r.do(rollBackStaging())
-	r.do(&command.RolloutAdvance{Of: command.RolloutTarget{Image: debian, Channel: "stable"}})
-	r.do(&command.RolloutAdvance{Of: command.RolloutTarget{Image: debian, Channel: "stable"}})
-	r.wantResolved("stable", "5 5")
 }
 
 func TestRequiredChannelIgnoresAnEarlierVersionOfTheSameNumber(t *testing.T) {

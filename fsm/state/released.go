@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -19,7 +20,7 @@ func (r *Retention) keptAsRelease(row *gallery.ImageVersion) string {
 		}
 		past := r.releases[c.Name]
 		if left := past.left[row.Ref.Version]; !left.Before(row.Created) && r.now.Sub(left) <= spared.Period {
-			return "on channel " + string(c.Name) + " on " + left.UTC().Format(time.DateOnly)
+			return cmp.Or(r.needs.onChannel(row), "served by channel "+string(c.Name)+" until "+left.UTC().Format(time.DateOnly))
 		}
 		if !past.unknownLeft.IsZero() && r.now.Sub(past.unknownLeft) <= spared.Period &&
 			!row.Created.After(c.History[len(c.History)-1].Time) {
@@ -48,9 +49,15 @@ func replayReleases(v *View, c *gallery.Channel) *pastReleases {
 	return p
 }
 
+// replayedEntry is an entry of a stack that was rebuilt from the history.
+type replayedEntry struct {
+	version   gallery.Version
+	mayBeGone bool // a rollback of all regions has removed it where it was on top, which may have been here
+}
+
 // replay rebuilds a region's stack from the history, and notes what was served before each move.
 func (p *pastReleases) replay(region gallery.RegionName) {
-	var stack []gallery.Version
+	var stack []replayedEntry
 	fellBack := false
 	for _, move := range slices.Backward(p.channel.History) {
 		p.note(move.Version, move.Time)
@@ -60,24 +67,27 @@ func (p *pastReleases) replay(region gallery.RegionName) {
 		p.noteServed(stack, fellBack, move.Time)
 
 		fellBack = move.Action != gallery.ChannelActionSet
-		if move.Action == gallery.ChannelActionSet || move.Action == gallery.ChannelActionRollback {
-			stack = slices.DeleteFunc(stack, func(number gallery.Version) bool { return number == move.Version })
-		}
-		if move.Action == gallery.ChannelActionSet {
-			stack = slices.Insert(stack, 0, move.Version)
+		isMoved := func(x replayedEntry) bool { return x.version == move.Version }
+		switch i := slices.IndexFunc(stack, isMoved); {
+		case move.Action == gallery.ChannelActionSet:
+			stack = slices.Insert(slices.DeleteFunc(stack, isMoved), 0, replayedEntry{version: move.Version})
+		case move.Action == gallery.ChannelActionRollback && i == 0:
+			stack = stack[1:]
+		case move.Action == gallery.ChannelActionRollback && i > 0:
+			stack[i].mayBeGone = true
 		}
 	}
 }
 
 // noteServed notes the top of a stack. The history does not name the version to which a rollback or a revocation has
 // led, so after those it also notes the next one for each version that may have been skipped.
-func (p *pastReleases) noteServed(stack []gallery.Version, fellBack bool, until time.Time) {
-	for _, number := range stack {
-		ref := gallery.VersionRef{ImageRef: p.channel.Image, Version: number}
+func (p *pastReleases) noteServed(stack []replayedEntry, fellBack bool, until time.Time) {
+	for _, entry := range stack {
+		ref := gallery.VersionRef{ImageRef: p.channel.Image, Version: entry.version}
 		if revocation := p.view.Revocation(ref); revocation == nil || !revocation.Time.Before(until) {
-			p.note(number, until)
+			p.note(entry.version, until)
 		}
-		if !fellBack || !p.mayBeSkipped(ref) {
+		if !fellBack || !entry.mayBeGone && !p.mayBeSkipped(ref) {
 			return
 		}
 	}
@@ -87,10 +97,11 @@ func (p *pastReleases) noteServed(stack []gallery.Version, fellBack bool, until 
 }
 
 func (p *pastReleases) mayBeSkipped(ref gallery.VersionRef) bool {
-	return p.view.Version(ref) == nil || p.view.Revocation(ref) != nil || p.view.VersionUnproven(ref) ||
-		slices.ContainsFunc(p.channel.History, func(m gallery.ChannelMove) bool {
+	everRevoked := p.view.Revocation(ref) != nil || p.view.RevocationUndone(ref) != 0 ||
+		slices.ContainsFunc(p.channel.History, func(m gallery.ChannelMove) bool { // old clusters record no undo
 			return m.Version == ref.Version && m.Action == gallery.ChannelActionRevoke
 		})
+	return everRevoked || p.view.Version(ref) == nil || p.view.VersionUnproven(ref)
 }
 
 // noteStack covers the moves that a recovery has lost, since a takeover restores stacks and no history. Each entry may

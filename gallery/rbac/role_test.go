@@ -11,7 +11,7 @@ import (
 
 func TestBuiltIns(t *testing.T) {
 	all := BuiltIns()
-	if len(all) != 8 || all[0].Name != "Owner" || all[6].Name != "Compute Gallery Image Reader" {
+	if len(all) != 9 || all[0].Name != "Owner" || all[6].Name != "Compute Gallery Image Reader" {
 		t.Errorf("got %d roles from %q to %q", len(all), all[0].Name, all[len(all)-1].Name)
 	}
 	seen := map[string]bool{}

@@ -22,12 +22,13 @@ import (
 
 // fieldFlags lists the flags whose names do not follow from the API field that they set.
 var fieldFlags = map[string]string{
-	"targetRegions":    "regions",
-	"endOfLifeDate":    "end-of-life",
-	"hyperVGeneration": "generation",
-	"supportedOSType":  "os-type",
-	"dataDiskImages":   "data-disk",
-	"tags":             "tag",
+	"keepReleasedSeconds": "keep-released",
+	"targetRegions":       "regions",
+	"endOfLifeDate":       "end-of-life",
+	"hyperVGeneration":    "generation",
+	"supportedOSType":     "os-type",
+	"dataDiskImages":      "data-disk",
+	"tags":                "tag",
 }
 
 var fieldPath = regexp.MustCompile(`^[a-zA-Z][\w.\[\]=-]*$`)
