@@ -33,8 +33,8 @@ type Collection struct {
 	Kept     int    `json:"keptReplicas,omitempty"` // removed replicas that stay; RegionCollection.Kept names them
 
 	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id of the set that owns the domain, if any
-	// EncryptionSetDeleted means that the domain's encryption set was deleted. The repository is removed once a run finds it empty.
-	EncryptionSetDeleted bool `json:"encryptionSetDeleted,omitempty"`
+	// SetDeleted means that the domain's encryption set was deleted. The repository is removed once a run finds it empty.
+	SetDeleted bool `json:"encryptionSetDeleted,omitempty"`
 
 	More     bool         `json:"more,omitempty"`    // the last run reached a limit, and has left garbage to the next
 	Progress WorkProgress `json:"progress,omitzero"` // of a run that has taken more than a few seconds

@@ -72,9 +72,9 @@ func TestCollectionTableTellsRepositoriesApart(t *testing.T) {
 	const set = "/subscriptions/" + tenant + "/resourceGroups/keys/providers/Microsoft.Compute/diskEncryptionSets/k1"
 	for x, want := range map[v1.Collection]string{
 		{Domain: tenant}: "aaaaaaaa -",
-		{Domain: tenant + "-bbbbbbbb" + rest, EncryptionSet: set}:         "bbbbbbbb keys/k1",
-		{Domain: tenant + "-cccccccc" + rest, EncryptionSetDeleted: true}: "cccccccc (deleted)",
-		{Domain: tenant + "-dddddddd" + rest}:                             "dddddddd (unknown)",
+		{Domain: tenant + "-bbbbbbbb" + rest, EncryptionSet: set}: "bbbbbbbb keys/k1",
+		{Domain: tenant + "-cccccccc" + rest, SetDeleted: true}:   "cccccccc (deleted)",
+		{Domain: tenant + "-dddddddd" + rest}:                     "dddddddd (unknown)",
 	} {
 		table := collectionTable(v1.Collections{Value: []v1.Collection{x}})
 		cell := func(heading string) string { return table.Rows[0][slices.Index(table.Head, heading)] }
