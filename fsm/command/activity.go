@@ -21,9 +21,6 @@ var activityDefs = []Def{
 	declare[DiagnosticProgress, noValue]("activity.delivered", feature.ActivityLog, byAnyNode),
 }
 
-// ActivitySince is the cluster version from which events are recorded and a header may have an Origin.
-const ActivitySince = feature.ActivityLog
-
 // ActivityReport appends the events of requests that proposed no command, such as denied requests and downloads.
 type ActivityReport struct {
 	Events []gallery.Event `cbor:"1,keyasint"`

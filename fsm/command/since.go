@@ -132,7 +132,7 @@ func Needs(h Header, c Command) uint32 {
 	}
 	n := max(d.Since, highestSinceInUse(reflect.ValueOf(c)), quotaSince(c))
 	if h.Origin != nil {
-		n = max(n, ActivitySince)
+		n = max(n, feature.ActivityLog)
 	}
 	if h.Operation != nil {
 		n = max(n, feature.Operations, highestSinceInUse(reflect.ValueOf(h.Operation)))
