@@ -139,6 +139,9 @@ func TestSourceFinds(t *testing.T) {
 		"sleep after it":  {"a_test.go", "node", strings.TrimSuffix(sleeps, "}") + "; time.Sleep(1) }", "wait for a condition"},
 		"bare bubble":     {"a_test.go", "node", `package p; import "testing/synctest"; var f = synctest.Test`, "call bubble.Test"},
 		"skip":            {"a_test.go", "node", `package p; func f(t *testing.T) { t.Skip() }`, "a test that skips"},
+		"damage by hand":  {"a.go", "node", `package p; var x = r.Reason != gallery.ReasonDamaged`, "View.Standing"},
+		"health by hand":  {"a.go", "fsm/state", `package p; var x = near && r.Whole() && !(v.Readable(r))`, "View.Standing"},
+		"one fact":        {"a.go", "node", `package p; var x = near && r.Whole() || v.Standing(r) == state.Damaged`, ""},
 		"name":            {"util_test.go", "node", `package p`, "names no subject"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -27,6 +27,9 @@ func source(fset *token.FileSet, f *ast.File, relPath string) []string {
 		s.fault(f.Package, "the file's name names no subject")
 	}
 	ast.Walk(&s, f)
+	if s.shipped && in(relPath, []string{"fsm", "node"}) && !slices.Contains(standingFiles, s.file) {
+		ast.Inspect(f, s.standing)
+	}
 	return s.faults
 }
 
