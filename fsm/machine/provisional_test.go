@@ -48,3 +48,22 @@ func TestFirstImportSettlesAProvisionalDefinition(t *testing.T) {
 		})
 	}
 }
+
+func TestWriteChoosesTheMachineOfAProvisionalDefinitionWithoutDisks(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
+	unused, used := image("unused", "a"), image("used", "a")
+	for _, definition := range []gallery.Image{unused, used} {
+		definition.Provisional = true
+		r.do(&command.ImagePut{Image: definition})
+	}
+	published := version(1, r.uploadOf(1, 1, gallery.ContentDisk, gallery.DomainOf(tenant)), "a", "a")
+	published.Ref.ImageRef = used.Ref
+	r.do(&command.VersionPut{Version: published})
+
+	used.OSType, unused.OSType = gallery.OSWindows, gallery.OSWindows
+	r.refuse(gallery.ErrImmutable, &command.ImagePut{Image: used})
+	r.do(&command.ImagePut{Image: unused})
+	unused.OSType = gallery.OSLinux
+	r.refuse(gallery.ErrImmutable, &command.ImagePut{Image: unused})
+}

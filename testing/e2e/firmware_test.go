@@ -57,6 +57,11 @@ func TestNewDefinitionFitsABIOSOnlyDisk(t *testing.T) {
 	s.says(t, "import "+url+" g/blank/1.0.0", 0)
 	s.says(t, "image show g/blank -o json", 0, `"hyperVGeneration": "V1"`)
 	s.says(t, "import "+web.URL+"/blank.raw g/blank/2.0.0 --as-is", 0)
+	s.says(t, "import "+web.URL+"/missing.raw g/manual/1.0.0", 2)
+	s.says(t, "publish "+file+" g/manual/1.0.0", 0, "is now Linux, V1, x64")
+	s.says(t, "image show g/manual -o json", 0, `"hyperVGeneration": "V1"`)
+	s.says(t, "import "+web.URL+"/missing.raw g/copied/1.0.0", 2)
+	s.says(t, "version copy g/manual/1.0.0 g/copied/1.0.0", 0, "is now Linux, V1, x64")
 }
 
 func TestOVADescriptorAndDefinition(t *testing.T) {

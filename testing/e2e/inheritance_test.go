@@ -59,6 +59,9 @@ func TestNewVersionsInherit(t *testing.T) {
 		s.says(t, "publish "+image(t, filepath.Join(dir, "four.raw"), 1, 4)+" g/other/1.0.0 --location b --wait none", 0, "is durable in a")
 		s.ok(t, "resume", "--region", "b")
 	})
+	t.Run("only another region", func(t *testing.T) {
+		s.says(t, "publish "+two+" g/other/1.0.1 --dry-run", 0, "inherits its regions from 1.0.0: b")
+	})
 	t.Run("a repeat after a change", func(t *testing.T) {
 		ci.ok(t, "publish", one, "g/i/3.0.0", "--no-defaults")
 		check(t, "3.0.0", 1, false)

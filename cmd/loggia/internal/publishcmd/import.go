@@ -128,9 +128,7 @@ func compareDescriptor(ctx context.Context, env *cli.Env, p publish.Publisher, r
 	if err != nil {
 		env.UI.Warnf("%v; check the OS type and generation with loggia image show %s/%s", err, r.Version.Gallery, r.Version.Image)
 	}
-	if d, err := p.Client.Image(ctx, r.Version.Gallery, r.Version.Image); err == nil && !d.Provisional {
-		p.CheckDescriptor(ctx, r, image.ParseDescriptor(descriptor))
-	}
+	p.CheckDescriptor(ctx, r, image.ParseDescriptor(descriptor))
 	return descriptor
 }
 

@@ -109,7 +109,7 @@ func (p Publisher) review(ctx context.Context, r Request, pl plan) error {
 			remedy.EncryptionSet)
 	}
 	if pl.planned != nil {
-		p.reportInheritance(v, *pl.planned)
+		p.reportInheritance(v, *pl.planned, pl.connected)
 	}
 	if pl.image.Name == "" || v.App != nil {
 		return nil
@@ -129,8 +129,8 @@ func (p Publisher) review(ctx context.Context, r Request, pl plan) error {
 	return nil
 }
 
-func (p Publisher) reportInheritance(v v1.Version, planned v1.VersionPlan) {
-	if planned.RegionsFrom != "" && len(v.TargetRegions) > 1 {
+func (p Publisher) reportInheritance(v v1.Version, planned v1.VersionPlan, connected string) {
+	if planned.RegionsFrom != "" && (len(v.TargetRegions) > 1 || v.Location != connected) {
 		var names []string
 		for _, t := range v.TargetRegions {
 			names = append(names, t.Name)

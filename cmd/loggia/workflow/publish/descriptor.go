@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/transfer/image"
@@ -26,6 +27,26 @@ func DefinitionFor(m image.Machine) v1.Image {
 	}
 }
 
+// settleDefinition gives a provisional definition, such as a failed import leaves behind, the machine of want. It returns
+// the resulting definition.
+func (p Publisher) settleDefinition(ctx context.Context, have, want v1.Image) (v1.Image, error) {
+	machine := func(d v1.Image) string { return d.OSType + ", " + d.HyperVGeneration + ", " + d.Architecture }
+	if !have.Provisional || want.Provisional || want.OSType == "" || machine(have) == machine(want) {
+		return have, nil
+	}
+	patch := v1.ImagePatch{OSType: &want.OSType, HyperVGeneration: &want.HyperVGeneration, Architecture: &want.Architecture}
+	settled, err := p.Client.PatchImage(ctx, have.Gallery, have.Name, patch, client.Precondition{})
+	if errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrForbidden) {
+		p.warnf("the disk suggests %s, but the definition %s/%s is %s, which this command cannot change",
+			machine(want), have.Gallery, have.Name, machine(have))
+		return have, nil
+	}
+	if err == nil {
+		p.note(fmt.Sprintf("the provisional image %s/%s is now %s", have.Gallery, have.Name, machine(settled)))
+	}
+	return settled, err
+}
+
 // CheckDescriptor warns if a machine differs from the request's definition, as it is stored or would be created.
 func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m image.Machine) {
 	if m == (image.Machine{}) || p.Warn == nil {
@@ -34,7 +55,7 @@ func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m image.Machi
 	d, err := p.Client.Image(ctx, r.Version.Gallery, r.Version.Image)
 	if errors.Is(err, gallery.ErrNotFound) {
 		d = r.definition()
-	} else if err != nil {
+	} else if err != nil || d.Provisional {
 		return
 	}
 	var declared, defined []string

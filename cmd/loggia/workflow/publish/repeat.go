@@ -63,7 +63,10 @@ func (p Publisher) createOrRepeat(ctx context.Context, r Request, pl plan, from 
 			}
 		}
 	}
-	if pl.upload.Target, err = p.admit(ctx, r, pl); err == nil {
+	if pl.upload.Target, err = p.admit(ctx, r, pl); err != nil {
+		return result, err
+	}
+	if pl.image, err = p.settleDefinition(ctx, pl.image, r.Definition); err == nil {
 		result.Version, err = from.create(ctx, pl)
 	}
 	return result, err

@@ -38,7 +38,7 @@ func imagePut(e *apply.Entry, c *command.ImagePut) (*gallery.Image, error) {
 	row.Ref.GalleryRef = g.Ref
 	row.ResourceGroup = g.ResourceGroup
 	if old != nil {
-		if err := row.CheckUpdate(old); err != nil {
+		if err := checkImageUpdate(e, &row, old); err != nil {
 			return nil, apply.WithResource(err, name)
 		}
 		row.Ref = old.Ref

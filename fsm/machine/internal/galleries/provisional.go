@@ -22,9 +22,7 @@ func settleDefinition(e *apply.Entry, v *gallery.ImageVersion, m gallery.Machine
 	}
 
 	row := *image
-	hasDisks := func(other *gallery.ImageVersion) bool { return other.Ref != v.Ref && len(other.Disks) > 0 }
-	used := slices.ContainsFunc(e.Versions(row.Ref), hasDisks) || len(e.DeletedVersionsOfImage(row.Ref)) > 0
-	if !used && len(row.Features) == 0 {
+	if machineMayChange(e, image, v.Ref) {
 		row.OSType = cmp.Or(m.OSType, row.OSType)
 		row.HyperVGeneration = cmp.Or(m.Generation, row.HyperVGeneration)
 		row.Architecture = cmp.Or(m.Architecture, row.Architecture)
@@ -34,4 +32,22 @@ func settleDefinition(e *apply.Entry, v *gallery.ImageVersion, m gallery.Machine
 	row.Updated = e.Now()
 	state.Put(e.Tx, &row)
 	return nil
+}
+
+// machineMayChange reports whether a definition is provisional, and nothing but the version except depends on its machine.
+func machineMayChange(e *apply.Entry, image *gallery.Image, except gallery.VersionRef) bool {
+	hasDisks := func(v *gallery.ImageVersion) bool { return v.Ref != except && len(v.Disks) > 0 }
+	return image.Provisional && len(image.Features) == 0 &&
+		!slices.ContainsFunc(e.Versions(image.Ref), hasDisks) && len(e.DeletedVersionsOfImage(image.Ref)) == 0
+}
+
+// checkImageUpdate checks the immutable fields of a definition. A write may choose the machine of a provisional one.
+func checkImageUpdate(e *apply.Entry, row, old *gallery.Image) error {
+	before := *old
+	if machineMayChange(e, old, gallery.VersionRef{}) {
+		before.OSType = row.OSType
+		before.HyperVGeneration = row.HyperVGeneration
+		before.Architecture = row.Architecture
+	}
+	return row.CheckUpdate(&before)
 }
