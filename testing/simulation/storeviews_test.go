@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
@@ -17,6 +19,8 @@ import (
 	"loggia/node/health"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
+	"loggia/transfer/buffer"
+	"loggia/transfer/publish"
 )
 
 // storeProblemCodes maps the label of a store to the problem that status and doctor must list.
@@ -152,4 +156,28 @@ func TestStoreViewsAndGuardsAgree(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A publish that meets a store without write permission ends with that cause. It continues in another store if there is one.
+func TestPublishToAReadOnlyStore(t *testing.T) {
+	withSmallSite(t, 64<<20, []string{"a1", "b1"}, func(c *deltaCluster) {
+		c.publish(c.smallDisk(), "b")
+		cl := c.client("b")
+		defer cl.Close()
+		e := &entry{disk: c.smallDisk()}
+		request := v1.UploadRequest{ID: uuid.NewString(), Size: e.disk.Size()}
+		upload := func() error {
+			ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+			defer cancel()
+			same := func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }
+			_, _, err := cl.PublishDisk(ctx, same, e.disk, publish.Options{Pool: buffer.New(32 << 20), Workers: 1, TempDir: c.dir}, nil)
+			return err
+		}
+		c.regions["b"].store.Add(faults.Rule{Op: faults.Put, Err: blobstore.ErrForbidden})
+		if err := upload(); !errors.Is(err, gallery.ErrNotAllowed) || !strings.Contains(err.Error(), "denied") {
+			c.t.Fatalf("got %v, want the denial", err)
+		}
+		c.addStoreToB(0)
+		c.check(upload())
+	})
 }

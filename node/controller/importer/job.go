@@ -252,6 +252,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		final  bool
 	}{
 		{blobstore.ErrFull, gallery.ReasonStoreFull, false}, // must precede ErrLimit, because an upload wraps it in one
+		{blobstore.ErrReadOnly, gallery.ReasonStoreUnavailable, false},
 		{outgoing.ErrForbidden, gallery.ReasonSourceForbidden, true}, {outgoing.ErrRefused, gallery.ReasonSourceForbidden, true},
 		{blobstore.ErrForbidden, gallery.ReasonSourceForbidden, true},
 		{outgoing.ErrInvalid, gallery.ReasonSourceInvalid, true}, {outgoing.ErrTooLarge, gallery.ReasonSourceInvalid, true},
