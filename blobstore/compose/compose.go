@@ -36,7 +36,7 @@ func (o Options) Validate() error {
 type Store struct {
 	*retry.Store
 
-	Space   *reserve.Store // free space and reservations
+	Space   *reserve.Store // free space
 	Limiter *limit.Limiter // nil if Options.Limiter was nil
 }
 

@@ -92,8 +92,8 @@ func (m *Monitor) step(ctx context.Context, b *breaker) (time.Duration, error) {
 	case time.Now().Before(b.heldUntil):
 		return time.Until(b.heldUntil), nil
 	default:
-		if b == &m.writes && !b.failingSince.IsZero() {
-			m.refused = refusals{} // a fault that has ended explains them
+		if !b.failingSince.IsZero() {
+			m.refused = refusals{} // a fault or an outage that has ended explains them
 		}
 		if b.request == request { // otherwise another request has failed meanwhile
 			b.request = nil

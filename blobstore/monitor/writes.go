@@ -175,10 +175,11 @@ type outage struct{ error }
 
 func (o outage) Unwrap() error { return o.error }
 
-// checkOutage has retries, so that stray errors of reads do not hide a fault of writes.
-func (m *Monitor) checkOutage(ctx context.Context) error {
+// probeWrites first reads the identity. It retries that, so that stray errors of reads do not hide a fault of writes.
+func (m *Monitor) probeWrites(ctx context.Context, r Request) error {
+	retrying := retry.New(m.Store, retry.Default().Brief())
 	err := m.within(ctx, writeLimit, func(ctx context.Context) error {
-		body, err := retry.New(m.Store, retry.Default().Brief()).Get(ctx, m.o.IdentityKey, 0, -1)
+		body, err := retrying.Get(ctx, m.o.IdentityKey, 0, -1)
 		if err != nil {
 			return err
 		}
@@ -189,30 +190,16 @@ func (m *Monitor) checkOutage(ctx context.Context) error {
 	if blamesStore(err) {
 		return outage{err}
 	}
-	return nil
-}
-
-func (m *Monitor) probeWrites(ctx context.Context, r Request) error {
-	if err := m.checkOutage(ctx); err != nil {
-		return err
-	}
 	data := make([]byte, min(max(r.Size, minWriteProbe), MaxWriteProbe))
 	_, _ = rand.Read(data) // a store that compresses would need no space for zeros
-	failed := m.within(ctx, writeLimit+time.Duration(len(data)/minWriteRate)*time.Second, func(ctx context.Context) error {
+	return m.within(ctx, writeLimit+time.Duration(len(data)/minWriteRate)*time.Second, func(ctx context.Context) error {
 		if err := m.Store.Put(ctx, m.o.ProbeKey, data); err != nil {
 			return err
 		}
 		// A service that allows one write per second to an object may throttle the delete. The next probe reuses the key.
-		if err := retry.New(m.Store, retry.Default().Brief()).Delete(ctx, m.o.ProbeKey); !errors.Is(err, blobstore.ErrThrottled) {
+		if err := retrying.Delete(ctx, m.o.ProbeKey); !errors.Is(err, blobstore.ErrThrottled) {
 			return err
 		}
 		return nil
 	})
-	if failed == nil {
-		return nil
-	}
-	if err := m.checkOutage(ctx); err != nil {
-		return err
-	}
-	return failed
 }

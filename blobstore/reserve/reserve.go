@@ -36,14 +36,12 @@ const defaultFloor = 1 << 30
 type State struct {
 	Capacity blobstore.Capacity `json:"capacity"` // Free is as of Checked, minus later and pending writes
 	Floor    int64              `json:"floor"`    // bytes
-	Reserved int64              `json:"reserved"` // bytes promised and not yet released
 	Checked  time.Time          `json:"checked"`  // time of the last poll
 	// AtFloor means that the floor refuses writes.
 	AtFloor bool `json:"atFloor,omitempty"`
 }
 
-// Store rejects writes that would leave less free space than the floor. Reservations only limit other reservations. Put
-// ignores them, so that a caller is not blocked by its own reservation.
+// Store rejects writes that would leave less free space than the floor.
 type Store struct {
 	next    blobstore.Store
 	o       Options
@@ -55,7 +53,6 @@ type Store struct {
 	pending  int64 // bytes of puts in progress, which capacity may or may not include
 	written  int64 // bytes of all puts that have ended
 	included int64 // the value of written when that poll began
-	reserved int64 // >= 0
 	denied   int64 // size of the last write that the floor refused; 0 once it would fit
 	stale    bool  // the last poll has failed
 	atFloor  bool  // as last passed to Options.Changed
@@ -164,7 +161,7 @@ func (s *Store) atFloorLocked() bool {
 	return s.capacity.Known && (s.roomLocked() <= 0 || s.denied > 0)
 }
 
-// roomLocked returns the bytes that may still be written, ignoring reservations.
+// roomLocked returns the bytes that may still be written.
 func (s *Store) roomLocked() int64 { return s.freeLocked() - s.o.Floor }
 
 // freeLocked returns a lower bound of the free space.
@@ -174,7 +171,6 @@ func (s *Store) stateLocked() State {
 	st := State{
 		Capacity: s.capacity,
 		Floor:    s.o.Floor,
-		Reserved: s.reserved,
 		Checked:  s.checked,
 		AtFloor:  s.atFloorLocked(),
 	}
@@ -189,25 +185,6 @@ func (s *Store) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stateLocked()
-}
-
-// Reserve reserves n bytes until release is called, or fails with ErrFull. release is idempotent. If the capacity is
-// unknown, Reserve never fails.
-func (s *Store) Reserve(n int64) (release func(), err error) {
-	if n < 0 {
-		return nil, fmt.Errorf("reserve: %d bytes", n)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.refuseLocked(n + s.reserved); err != nil {
-		return nil, fmt.Errorf("reserve %d bytes: %w", n, err)
-	}
-	s.reserved += n
-	return sync.OnceFunc(func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.reserved -= n
-	}), nil
 }
 
 // refuseLocked returns ErrFull if n more bytes would leave less free space than the floor.

@@ -85,34 +85,6 @@ func TestSpaceIsMeasuredAgainBeforeARefusal(t *testing.T) {
 	}
 }
 
-func TestReservations(t *testing.T) {
-	s := New(memory.New(nil, 1000), Options{Floor: 100})
-	s.Check(t.Context())
-	release, err := s.Reserve(600)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Reserve(301); !errors.Is(err, blobstore.ErrFull) {
-		t.Errorf("more than is left: got %v, want ErrFull", err)
-	}
-	if err := s.Put(t.Context(), "mine", make([]byte, 600)); err != nil {
-		t.Errorf("put of what was reserved: %v", err)
-	}
-	release()
-	release()
-	if st := s.State(); st.Reserved != 0 {
-		t.Errorf("%d bytes reserved, want none", st.Reserved)
-	}
-	if release, err = s.Reserve(300); err != nil {
-		t.Error(err)
-	} else {
-		release()
-	}
-	if _, err := s.Reserve(-1); err == nil {
-		t.Error("a negative reservation was made")
-	}
-}
-
 func TestManyPutsKeepTheFloor(t *testing.T) {
 	disk := memory.New(nil, 100_000)
 	s := New(disk, Options{Floor: 20_000})

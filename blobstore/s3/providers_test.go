@@ -86,7 +86,7 @@ func content(t *testing.T, s blobstore.Store, key string) []byte {
 // A new method may send a new kind of request, which must work under the rules of providers too.
 func TestEveryMethodMeetsTheProviders(t *testing.T) {
 	tested := []string{
-		"Put", "Get", "Stat", "List", "Delete", "Copy", "Capacity", "PutIfAbsent", "Link", // the probe, and the conformance suite
+		"Put", "Get", "Stat", "List", "Delete", "Copy", "Capacity", "PutIfAbsent", "Presign", // the probe, and the conformance suite
 		"PutChecksum", "Time", "ExpiryRules", "Warnings", // the probe
 		"Upload", "OpenObject", "KeepsDeleted", "LocksObjects", // TestProviders
 		"Close", "SetCredentials", // no request
@@ -201,6 +201,9 @@ func TestFailuresNameTheirCause(t *testing.T) {
 			server.SetRules(fakes3.Refuse(refusal))
 			errs := calls(t.Context(), s)
 			_, errs["open"] = s.OpenObject(t.Context(), "k")
+			if o.HealthKey != "" {
+				delete(errs, "capacity") // sends no request
+			}
 			if refusal == hiding {
 				delete(errs, "put") // see retryFolderRace
 			}
