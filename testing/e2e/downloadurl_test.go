@@ -49,7 +49,7 @@ func TestDownloadURLs(t *testing.T) {
 	pinned := c.ok(t, "url", "g/i/latest")
 	large := image(t, filepath.Join(dir, "large"), 1, 2)
 	edit(t, large, 1024*mib-1, []byte{1})
-	c.ok(t, "publish", large, "g/i/2.0.0")
+	c.ok(t, "publish", large, "g/i/2.0.0", "--regions", "a")
 
 	for _, format := range []string{"raw", "qcow2", "vhd"} {
 		t.Run(format, func(t *testing.T) {

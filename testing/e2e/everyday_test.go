@@ -28,7 +28,7 @@ func TestEverydayCommands(t *testing.T) {
 	disk := image(t, filepath.Join(dir, "raw"), 2, 1)
 	publish, publishApp := "publish "+disk+" ", "app publish --install setup --remove teardown "+disk+" "
 	c.says(t, publish+"prod/db/1.0.0 --regions west,east --sha256 --tag team=data", 0, "created gallery prod", "created image prod/db (Linux")
-	if r := c.says(t, publish+"prod/db/2.0.0", 0); strings.Contains(r.err, "created") {
+	if r := c.says(t, publish+"prod/db/2.0.0 --regions west", 0); strings.Contains(r.err, "created") {
 		t.Errorf("second publish: %s", r.err)
 	}
 	c.says(t, publishApp+"prod/agent/1.0.0", 0, "created application prod/@agent")

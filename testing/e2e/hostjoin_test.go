@@ -102,7 +102,7 @@ func TestRegionOfAHost(t *testing.T) {
 	c.ok(t, "publish", image(t, filepath.Join(dir, "disk"), 1, 1), "g/i/1.0.0", "--regions", "a,b")
 	c.ok(t, "channel", "set", "g/i/stable", "1.0.0")
 	c.says(t, "host add h --scope g --region mars", 3, "region list")
-	c.says(t, "host join-token --scope g --region=", 2, "region list")
+	c.says(t, "host join-token --scope g --region=", 2, "--region is empty")
 	c.hostFile(t, dir, "plain")
 	c.says(t, "host show plain", 0, "Region: a")
 

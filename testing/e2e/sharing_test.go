@@ -31,7 +31,7 @@ func TestSharingCommands(t *testing.T) {
 	}
 	c.ok(t, "publish", secret, "secret/base/1.0.0")
 	first := read[v1.Version](t, c.user, "publish", disk, "g/base/1.0.0", "--base", "secret/base/1.0.0", "--regions", "a,b")
-	c.ok(t, "version", "copy", "g/base/latest", "g/base/2.0.0")
+	c.ok(t, "version", "copy", "g/base/latest", "g/base/2.0.0", "--regions", "a")
 	c.ok(t, "app", "publish", secret, "g/app/1.0.0", "--install", "i", "--remove", "r")
 	sub, guest, consumer := c.secondTenant(t)
 	inB := consumer.with("LOGGIA_ADDRESS=" + c.address("b"))
@@ -107,7 +107,7 @@ func TestSharingCommands(t *testing.T) {
 		consumer.fails(t, 4, nil, "community", "quarantine", bad, "--details", "x")
 		c.ok(t, "community", "quarantine", bad, "--details", "malware")
 		c.ok(t, "version", "delete", "g/base/2.0.0")
-		c.ok(t, "version", "copy", first.ID, "g/base/2.0.0")
+		c.ok(t, "version", "copy", first.ID, "g/base/2.0.0", "--regions", "a")
 		latest("1.0.0")
 		if r := owner.on(t).want(200, "", "GET", got[0].ResourceID, nil); r.at("properties.safetyProfile.reportedForPolicyViolation") != true {
 			t.Errorf("the publisher sees %s", r.raw)

@@ -29,7 +29,7 @@ type period struct {
 }
 
 func history(env *cli.Env) *cobra.Command {
-	cmd := named(env, "history", "Show which versions a host has held, also after its deletion", " --at 2027-01-04")
+	cmd := named(env, "history", "Show which versions a host has held, also after its deletion", " --at 30d")
 	cmd.Long = `Show which versions a host has held in the last 400 days, newest first. This needs the right to read the
 subscription's activity log. The times are those at which the cluster received the host's reports.`
 	at := cmd.Flags().String("at", "", "only what it held on this date (UTC), at this RFC 3339 time, or this long ago, such as 30d")

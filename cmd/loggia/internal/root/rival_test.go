@@ -30,8 +30,8 @@ import (
 
 // readOnly matches the commands that change nothing in the cluster. TestEveryCommandOnABadNetwork verifies that.
 var readOnly = regexp.MustCompile(`(^| )(list|show|status|pull)$|^(activity|activity verify|advise|bundle create|cost|diff|` +
-	`doctor|export|ls|members|usage|wait|whoami|acl role assignments|channel history|community reports|region links|` +
-	`signature (export|verify)|version list-deleted|operator (backup|ca export|raft list-peers))$`)
+	`doctor|export|ls|members|usage|wait|whoami|acl role assignments|(channel|host) history|community reports|` +
+	`region links|signature (export|verify)|version list-deleted|operator (backup|ca export|raft list-peers))$`)
 
 const writesFile = "testdata/writes.txt"
 
