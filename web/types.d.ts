@@ -76,7 +76,8 @@ interface RolloutRef { id: string; version: string; state: string }
 interface WaveRollout extends RolloutRef {
   channel: string; note?: string; maxFailed: number; soak?: string; onFailure: string; wave: number; waves: Wave[]; soakEnd?: string;
   failed: number; failures?: { host: string; reason: string }[]; offline?: number; pinned?: number;
-  started: string; startedBy?: string; updated: string; etag: string; deadline?: string; warnings?: string[]; inNoWave?: number;
+  started: string; startedBy?: string; startedByName?: string; reason?: string;
+  updated: string; etag: string; deadline?: string; warnings?: string[]; inNoWave?: number;
 }
 interface Wave {
   selects: string; state: string; started?: string; hosts: number; ready: number; updating: number; failed: number; recovered?: number; names?: string[];
@@ -120,7 +121,8 @@ interface Version extends Resource {
   disks: Disk[] | null; targetRegions: Target[]; replicaCount?: number; storageAccountType?: string;
   excludeFromLatest?: boolean; encrypted?: boolean; encryptionSet?: string; blockDeletionBeforeEndOfLife?: boolean;
   application?: Application; imports?: { reason?: string }[]; quarantine?: { category: string; details: string };
-  revocation?: { reason: string; by?: string; time: string }; latestIn?: string[]; channels?: { name: string; regions: string[] }[];
+  publishedBy?: string; publishedByName?: string; revocation?: { reason: string; by?: string; byName?: string; time: string };
+  latestIn?: string[]; channels?: { name: string; regions: string[] }[];
   downloadCount?: number; lastDownloaded?: string; failedRollout?: string;
 }
 interface Application {
@@ -157,7 +159,9 @@ interface Channel {
   undoneRollout?: string;
 }
 interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean; revoked?: string }
-interface ChannelMove { action: string; version: string; regions?: string[]; time: string; by?: string }
+interface ChannelMove {
+  action: string; version: string; regions?: string[]; time: string; by?: string; byName?: string; reason?: string; cause?: string;
+}
 interface Feed {
   name: string; subscription: string; gallery: string; images?: string[]; anonymous: boolean; gzip: boolean;
   filesUrl: string; registry: string; simplestreamsUrl?: string; secret?: string;

@@ -139,6 +139,8 @@ func TestVerifyFindsEveryChange(t *testing.T) {
 
 func TestRetention(t *testing.T) {
 	l := newTestLog(t)
+	const id = "00000000-0000-4000-8000-000000000001"
+	l.apply(&command.ClusterInit{Cluster: gallery.Cluster{ID: id, Tenant: id, Subscription: id, Version: command.CurrentVersion}})
 	events := l.fill(2100)
 	for _, step := range []struct{ expired, first, files int }{{1500, 1025, 1}, {2090, 2091, 0}} {
 		l.Clock = nodetest.Clock(func() time.Time { return events[step.expired].Time.Add(gallery.ActivityRetention) })

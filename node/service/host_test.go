@@ -276,8 +276,8 @@ func TestReportsChangeOnlyTheStatus(t *testing.T) {
 	if got := f.show("h"); got.State != v1.HostOffline || got.Images[0].State != v1.HostReady || got.ETag != fmt.Sprint(host.ETag) {
 		t.Errorf("offline: got %+v", got)
 	}
-	if after := f.Machine.View(); after.ActivityHead() != before.ActivityHead() || after.Meta().Requests != before.Meta().Requests {
-		t.Error("reports were logged, or stored results")
+	if after := f.Machine.View(); after.ActivityHead().Sequence != before.ActivityHead().Sequence+1 || after.Meta().Requests != before.Meta().Requests {
+		t.Error("reports were logged beyond the one switch, or stored results")
 	}
 }
 

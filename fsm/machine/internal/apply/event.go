@@ -104,16 +104,22 @@ func (e *Entry) RecordEvent(failure *gallery.Error) {
 	AppendEvent(e.Tx, *e.Event)
 }
 
-// AppendEvent links an event to the hash chain.
-func AppendEvent(tx *state.Tx, event gallery.Event) {
+// AppendEvent links events to the hash chain.
+func AppendEvent(tx *state.Tx, events ...gallery.Event) {
+	if len(events) == 0 {
+		return
+	}
 	head := tx.ActivityHead()
-	event.Truncate()
-	event.Sequence = head.Sequence + 1
-	event.Previous = head.Hash
-	event.Count = max(event.Count, 1)
-	event.Hash = event.ComputeHash()
-	state.Put(tx, &event)
-	state.Put(tx, &gallery.ActivityHead{Sequence: event.Sequence, Hash: event.Hash})
+	for _, event := range events {
+		event.Truncate()
+		event.Sequence = head.Sequence + 1
+		event.Previous = head.Hash
+		event.Count = max(event.Count, 1)
+		event.Hash = event.ComputeHash()
+		state.Put(tx, &event)
+		head = gallery.ActivityHead{Sequence: event.Sequence, Hash: event.Hash}
+	}
+	state.Put(tx, &head)
 }
 
 // AddNote adds a detail to the command's event in the activity log.

@@ -124,7 +124,7 @@ func hostDelete(e *apply.Entry, c *command.HostDelete) (*apply.None, error) {
 				state.Delete(e.Tx, member)
 			}
 		}
-		logSwitches(e.Tx, row, e.HostStatus(row.Ref), nil)
+		logSwitches(e.Tx, switchEvents(e.Tx, row, e.HostStatus(row.Ref), nil))
 		state.Delete(e.Tx, &gallery.HostStatus{Host: row.Ref})
 		state.Delete(e.Tx, row)
 	}
@@ -140,21 +140,24 @@ func existingHost(view *state.View, ref gallery.HostRef, p command.Precondition)
 }
 
 func hostReports(e *apply.Entry, c *command.HostReports) (*apply.None, error) {
+	var switches []gallery.Event
 	for _, change := range c.Changes {
 		if host := e.HostByID(change.Host); host != nil {
-			changeHostStatus(e.Tx, host, change)
+			switches = append(switches, changeHostStatus(e.Tx, host, change)...)
 		}
 	}
+	logSwitches(e.Tx, switches)
 	return nil, nil
 }
 
-func changeHostStatus(tx *state.Tx, host *gallery.Host, c command.HostChange) {
+// changeHostStatus returns the events of the switches that the change reports.
+func changeHostStatus(tx *state.Tx, host *gallery.Host, c command.HostChange) []gallery.Event {
 	row := gallery.HostStatus{Host: host.Ref}
 	old := tx.HostStatus(host.Ref)
 	if old != nil {
 		row = *old
 	} else if c.Report == nil {
-		return
+		return nil
 	}
 	before := row
 
@@ -172,7 +175,7 @@ func changeHostStatus(tx *state.Tx, host *gallery.Host, c command.HostChange) {
 
 	if r := c.Report; r != nil {
 		if r.Check() != nil {
-			return
+			return nil
 		}
 		if r.Agent.Session != row.Agent.Session || r.Agent.Sequence >= row.Agent.Sequence {
 			row.Agent, row.Images = r.Agent, mergeHostImages(row.Images, r)
@@ -180,8 +183,8 @@ func changeHostStatus(tx *state.Tx, host *gallery.Host, c command.HostChange) {
 	}
 
 	addChanges(tx, &row, &before)
-	logSwitches(tx, host, old, &row)
 	state.Put(tx, &row)
+	return switchEvents(tx, host, old, &row)
 }
 
 // mergeHostImages replaces the images that a report covers. Those of its other parts stay until these arrive.

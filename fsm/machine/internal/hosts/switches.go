@@ -12,22 +12,22 @@ import (
 // This file writes the versions of hosts to the activity log. For each name that a host follows, the events form a chain
 // from "unknown" to "unknown", so that the log alone says what the host held, also after its deletion.
 
-// logSwitches logs the differences between two statuses of a host. old is nil before the host's first report, and now
-// is nil after its deletion.
-func logSwitches(tx *state.Tx, host *gallery.Host, old, now *gallery.HostStatus) {
+func logSwitches(tx *state.Tx, events []gallery.Event) {
 	if apply.Knows(tx.View, feature.HostSwitches) {
-		appendSwitches(tx, host, old, now)
+		apply.AppendEvent(tx, events...)
 	}
 }
 
 // LogCurrentVersions starts the chains of the existing hosts. It runs when the cluster reaches feature.HostSwitches.
 func LogCurrentVersions(tx *state.Tx) {
 	for _, host := range slices.Collect(tx.Hosts("")) {
-		appendSwitches(tx, host, nil, tx.HostStatus(host.Ref))
+		apply.AppendEvent(tx, switchEvents(tx, host, nil, tx.HostStatus(host.Ref))...)
 	}
 }
 
-func appendSwitches(tx *state.Tx, host *gallery.Host, old, now *gallery.HostStatus) {
+// switchEvents describes the differences between two statuses of a host. old is nil before the host's first report, and
+// now is nil after its deletion.
+func switchEvents(tx *state.Tx, host *gallery.Host, old, now *gallery.HostStatus) (events []gallery.Event) {
 	var logged []gallery.HostSwitch
 	for _, status := range []*gallery.HostStatus{now, old} {
 		if status == nil {
@@ -39,7 +39,7 @@ func appendSwitches(tx *state.Tx, host *gallery.Host, old, now *gallery.HostStat
 				continue
 			}
 			logged = append(logged, s)
-			apply.AppendEvent(tx, gallery.Event{
+			events = append(events, gallery.Event{
 				Time:      tx.Now(),
 				Category:  gallery.CategoryResourceHealth,
 				Operation: gallery.HostSwitchOperation,
@@ -50,6 +50,7 @@ func appendSwitches(tx *state.Tx, host *gallery.Host, old, now *gallery.HostStat
 			})
 		}
 	}
+	return events
 }
 
 // switchOf compares what two statuses have for one name. A version that was published again under the same number, with
