@@ -34,7 +34,7 @@ type request struct {
 	Head     *stamp `json:"head,omitempty"`
 	Reporter string `json:"witness,omitempty"`
 
-	// Address is the sender's. A receiver of another generation asks there in turn.
+	// Address is the sender's. A receiver of another generation asks there in turn. Release 0.9.0 does not send it.
 	Address   string     `json:"address,omitempty"`
 	Successor *successor `json:"successor,omitempty"`
 }
@@ -128,12 +128,26 @@ func (g *Guard) Serve(ctx context.Context, conn *tls.Conn) {
 	stopped := g.stopped != nil
 	own := g.nonces[r.Nonce]
 	g.mu.Unlock()
-	if stopped {
+	if stopped || g.wouldFenceRival(ctx, r) {
 		return
 	}
 	out := g.respond(ctx, r)
 	out.Own = own
 	_ = send(conn, g.o.Secret, "response", out) // the client treats a missing response as no proof
+}
+
+// wouldFenceRival reports whether the sender runs release 0.9.0, and belongs to an original cluster that must continue. That
+// release gives way to every successor that responds. The floor does not keep it away, because the state of any release
+// can be recovered or restored.
+func (g *Guard) wouldFenceRival(ctx context.Context, r request) bool {
+	earlier := r.Generation != 0 && r.Generation < g.generation()
+	if !earlier || r.Address != "" || g.o.State.View().Node(r.Node) != nil {
+		return false
+	}
+	if !g.originalContinues() {
+		g.awaitContacts(ctx, g.formerAddresses(), time.Now()) // the link may have returned only now
+	}
+	return g.originalContinues()
 }
 
 func (g *Guard) respond(ctx context.Context, r request) response {

@@ -175,6 +175,26 @@ func TestMarksAreBounded(t *testing.T) {
 	})
 }
 
+// The recovered node has just failed to reach the original, whose request then shows that the link is back.
+func TestEarlierReleaseGetsNoResponseBeforeItWasAsked(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newLeader(t)
+		l.apply(&command.ClusterSetGeneration{Generation: 2})
+		l.record.Store(&recoveryRecord{Recovery: Recovery{Generation: 2, Node: l.o.Self, Time: time.Now(), Former: []string{"b:1"}}})
+		failed := l.contact("b:1", time.Now())
+		time.Sleep(time.Second)
+		old := request{Node: gallery.NodeID(id(2)), Generation: 1}
+		if l.wouldFenceRival(t.Context(), old) || l.contact("b:1", recently()) == failed {
+			t.Error("the silent original counts as running, or was not asked again")
+		}
+
+		l.learn("b:1", response{Leader: true, State: stamp{Node: old.Node, Generation: 1}})
+		if !l.wouldFenceRival(t.Context(), old) || l.Split() == nil {
+			t.Error("the running original is told to stop, or is not reported")
+		}
+	})
+}
+
 func TestSpans(t *testing.T) {
 	var u uptime
 	for _, second := range []int{1, 2, 10, 100, 101, 5000, 102} { // a short election, an outage and a wrong clock

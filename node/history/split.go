@@ -35,9 +35,13 @@ type Split struct {
 // learnOfOriginal acts on the response of a node with an earlier generation.
 func (g *Guard) learnOfOriginal(address string, r response, own *successor) {
 	found := rival{Address: address, seen: time.Now()}
-	found.Changes.Incomplete = true
 	if r.Assessment != nil {
 		found.assessment = *r.Assessment
+	} else { // release 0.9.0 has only its marks, and the term of a leader lasts until now
+		r.State.Time = g.o.Now()
+		found.Ran = r.State.ledAt(own.Time)
+		found.Continues = found.Ran
+		found.Changes.Incomplete = true
 	}
 	// A node without a leader is a survivor, unless the original is known to continue. Then it may just have restarted.
 	splitKnown := g.originalContinues()
