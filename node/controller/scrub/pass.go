@@ -180,8 +180,8 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	t.cancel = cancel
 	suspects, partial := t.o.State.View().Repository(k).Suspects()
 	t.part = &scrub.Part{From: t.from, To: t.to, Again: suspects, Reached: func(at uint64) error { return t.advance(inner, at) }}
-	if partial { // the state may not list all of the damage
-		for _, h := range t.flagged() {
+	for _, h := range t.flagged() {
+		if partial || resupplied(t.o.State.View(), h.Disk) { // the state may not list all of the damage
 			t.part.Full = append(t.part.Full, collect.Disk{Name: h.Replica.Key.String(), Root: h.Disk.Root, Table: h.Disk.Table})
 		}
 	}

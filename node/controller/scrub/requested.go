@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
@@ -29,6 +30,15 @@ func (j *job) queueRepair(ctx context.Context) error {
 		return nil
 	}
 	return stores.RequestRepair(ctx, j.o.Reports, j.key, j.damaged())
+}
+
+// resupplied reports whether a disk's content has been uploaded again. A read-back then sees only the new packs, so the
+// scrub must read the old ones, or their damage would stay in the index.
+func resupplied(v *state.View, disk *gallery.Disk) bool {
+	return slices.ContainsFunc(v.Uploads(), func(u *gallery.Upload) bool {
+		d := v.Disk(u.Disk)
+		return d != nil && d.Domain == disk.Domain && d.Root == disk.Root && d.Created.After(disk.Created)
+	})
 }
 
 // repairDue returns when a repository with damage is scrubbed next.
