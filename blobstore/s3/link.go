@@ -20,7 +20,8 @@ func (s *Store) Presign(ctx context.Context, key string, off, n int64, life time
 		return blobstore.PresignedURL{}, fmt.Errorf("s3 link %s: %w: %d bytes at %d", key, blobstore.ErrRange, n, off)
 	}
 	if life < time.Second || life > blobstore.MaxPresignedLife {
-		return blobstore.PresignedURL{}, fmt.Errorf("s3 presign %s: lifetime %v must be from 1s to %v", key, life, blobstore.MaxPresignedLife)
+		return blobstore.PresignedURL{}, fmt.Errorf("s3 presign %s: lifetime %v must be from 1s to %v",
+			key, life, blobstore.MaxPresignedLife)
 	}
 	signed := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", off, off+n-1)}}
 	u, err := s.presign(ctx, key, life, signed)

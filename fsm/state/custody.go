@@ -59,7 +59,8 @@ func (v *View) ReleasedCopies(k gallery.RepositoryKey) []*gallery.Tombstone {
 			return true
 		}
 		replicas := v.ReplicasOfDisk(t.Disk)
-		return !slices.ContainsFunc(replicas, (*gallery.Replica).Whole) || slices.ContainsFunc(replicas, exempt) || v.RepositoryHolds(k, t.Disk)
+		return !slices.ContainsFunc(replicas, (*gallery.Replica).Whole) || slices.ContainsFunc(replicas, exempt) ||
+			v.RepositoryHolds(k, t.Disk)
 	})
 }
 

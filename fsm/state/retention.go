@@ -214,7 +214,8 @@ func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersi
 
 	kept := "within the policy"
 	if expired != "" {
-		if kept = r.keptAsRelease(row); kept == "" {
+		kept = r.keptAsRelease(row)
+		if kept == "" {
 			return gallery.RetentionDelete, expired
 		}
 	}

@@ -156,8 +156,9 @@ func (s *Galleries) checkConditions(ctx context.Context, ref resource.ChannelRef
 // RollbackChannel moves a channel back to the version that it had before.
 func (s *Galleries) RollbackChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write,
 	r v1.ChannelRollback) (v1.Channel, error) {
-	return s.moveChannel(ctx, ref, w,
-		&command.ChannelRollback{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w), Reason: r.Reason})
+	return s.moveChannel(ctx, ref, w, &command.ChannelRollback{
+		Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w), Reason: r.Reason,
+	})
 }
 
 func (s *Galleries) moveChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write, c command.Command) (v1.Channel, error) {

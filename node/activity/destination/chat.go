@@ -33,7 +33,8 @@ func chatLines(events []gallery.Event) (lines []chatLine, rest string) {
 	space := maxMessage - restLength
 	for i, e := range events {
 		line := chatLine{label: labelOf(e), detail: defuse(detailOf(e)), failed: e.Status == gallery.EventFailed}
-		if space -= len(line.label) + len(line.detail) + lineOverhead; space < 0 {
+		space -= len(line.label) + len(line.detail) + lineOverhead
+		if space < 0 {
 			return lines, fmt.Sprintf("Events that are not shown: %d. To list them, run: loggia activity", len(events)-i)
 		}
 		lines = append(lines, line)

@@ -29,7 +29,9 @@ func starterOf(r *gallery.Rollout) author { return author{r.CreatedBy, r.Created
 
 // prepend returns a history with one more item, which is by the author, and without the items beyond the limit.
 func (by author) prepend(history []gallery.ChannelMove, move gallery.ChannelMove) []gallery.ChannelMove {
-	move.By, move.ByName, move.Reason = by.id, by.name, by.reason
+	move.By = by.id
+	move.ByName = by.name
+	move.Reason = by.reason
 	return append([]gallery.ChannelMove{move}, history[:min(len(history), gallery.MaxChannelHistory-1)]...)
 }
 
@@ -51,7 +53,8 @@ func recordSetback(tx *state.Tx, by author, r *gallery.Rollout) {
 		start := gallery.ChannelMove{Action: gallery.ChannelActionStart, Version: r.Version, Time: r.Created, Rollout: r.ID}
 		r.Setbacks = starterOf(r).prepend(r.Setbacks, start)
 	}
-	r.Setbacks = by.prepend(r.Setbacks, gallery.ChannelMove{Action: action, Version: r.Version, Time: tx.Now(), Rollout: r.ID, Cause: r.Cause})
+	setback := gallery.ChannelMove{Action: action, Version: r.Version, Time: tx.Now(), Rollout: r.ID, Cause: r.Cause}
+	r.Setbacks = by.prepend(r.Setbacks, setback)
 }
 
 // noteDisk adds the root of a version's OS disk to the event, which then identifies a file after the version's deletion.

@@ -33,7 +33,9 @@ func rolloutStart(e *apply.Entry, c *command.RolloutStart) (*apply.None, error) 
 	r.ID = e.Index()
 	r.Waves = []gallery.WaveRecord{{}}
 	r.Created = e.Now()
-	r.CreatedBy, r.CreatedByName, r.Reason = by.id, by.name, by.reason
+	r.CreatedBy = by.id
+	r.CreatedByName = by.name
+	r.Reason = by.reason
 	fillWave(e, r, hosts)
 	putRollout(e.Tx, r)
 	return nil, nil

@@ -49,7 +49,8 @@ func logReplicationAlerts(tx *state.Tx, key gallery.ReplicaKey, event gallery.Ev
 		event.Resource = (&command.VersionRevoke{Ref: v.Ref}).Action(tx).ID
 		event.Note = fmt.Sprintf("%s: replication to %s %s", v.Ref, key.Region, outcome)
 		apply.AppendAlert(tx, event)
-		if logged++; logged == maxAlertedVersions {
+		logged++
+		if logged == maxAlertedVersions {
 			return
 		}
 	}
