@@ -80,21 +80,28 @@ func TestDefragmentationCanBeTurnedOff(t *testing.T) {
 	r.wantSkip()
 }
 
-// The store has a quota that it does not report.
+// The store has a quota that it does not report, or denies writes. Only the first is a lack of space.
 func TestRefusedDefragmentationIsTriedAgainByTheNextRun(t *testing.T) {
-	r := aged(t)
-	r.Faults.Add(faults.Rule{Op: faults.Put, Prefix: r.Repo.Keys.Prefix() + "p/", Err: blobstore.ErrFull})
-	for range 2 {
-		last := r.run()
-		if last.State != gallery.CollectionDone || last.Defragmented > 0 || last.Obstacle != gallery.DefragmentNoSpace {
-			t.Fatalf("%+v", last)
-		}
+	for refusal, want := range map[error]gallery.DefragmentObstacle{
+		blobstore.ErrFull:      gallery.DefragmentNoSpace,
+		blobstore.ErrForbidden: gallery.DefragmentPostponed,
+	} {
+		t.Run(string(want), func(t *testing.T) {
+			r := aged(t)
+			r.Faults.Add(faults.Rule{Op: faults.Put, Prefix: r.Repo.Keys.Prefix() + "p/", Err: refusal})
+			for range 2 {
+				last := r.run()
+				if last.State != gallery.CollectionDone || last.Defragmented > 0 || last.Obstacle != want {
+					t.Fatalf("%+v", last)
+				}
+			}
+			r.Faults.Heal()
+			if last := r.run(); last.Defragmented == 0 {
+				t.Errorf("after the fault: %+v", last)
+			}
+			r.check()
+		})
 	}
-	r.Faults.Heal()
-	if last := r.run(); last.Defragmented == 0 {
-		t.Errorf("with space: %+v", last)
-	}
-	r.check()
 }
 
 func TestFailedDefragmentationDoesNotBlockDeletion(t *testing.T) {
