@@ -158,6 +158,36 @@ func TestStoreViewsAndGuardsAgree(t *testing.T) {
 	}
 }
 
+// A store that cannot deliver its packs is ok until reads of them have failed for some time. The other store then has
+// the last readable copy, although no view shows that.
+func TestReadableStoreIsNotRemovedAsLost(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := found(t, 1, "c1", "a1", "b1")
+		c.prepare()
+		ctx, cl, inB := t.Context(), c.client("c"), c.client("b")
+		defer cl.Close()
+		defer inB.Close()
+		e := c.publishTo(inB, 1, "b", "a")
+		remove := func() error {
+			_, err := cl.RemoveStore(ctx, "a", "main", v1.StoreRemoval{Lost: true})
+			return err
+		}
+
+		c.regions["b"].store.Add(faults.Rule{Op: faults.Get, Contains: "/p/", Err: blobstore.ErrForbidden})
+		if err := remove(); !errors.Is(err, gallery.ErrInUse) || !strings.Contains(err.Error(), "store drain a/main") {
+			t.Fatalf("before any read of b/main: %v", err)
+		}
+		c.require(c.same(ctx, inB, e))
+		if err := remove(); !errors.Is(err, gallery.ErrInUse) {
+			t.Fatalf("just after a failed read of b/main: %v", err)
+		}
+
+		c.regions["b"].store.Heal()
+		c.stop(c.nodes[1])
+		c.await(3*time.Minute, "the removal of a store without nodes", remove)
+	})
+}
+
 // A publish that meets a store without write permission ends with that cause. It continues in another store if there is one.
 func TestPublishToAReadOnlyStore(t *testing.T) {
 	withSmallSite(t, 64<<20, []string{"a1", "b1"}, func(c *deltaCluster) {

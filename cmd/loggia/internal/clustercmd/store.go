@@ -169,7 +169,7 @@ again, empty, when it restarts.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVar(&removal.Lost, "lost", false, "the store's data is gone: replicate it again from other copies")
-	cmd.Flags().BoolVar(&removal.Force, "force", false, "with --lost: proceed even if versions lose their last copy")
+	cmd.Flags().BoolVar(&removal.Force, "force", false, "with --lost: even if the store is readable or has last copies")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		region, name, err := splitStorePath(args[0])
