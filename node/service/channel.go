@@ -37,10 +37,10 @@ func (s *Galleries) Channel(_ context.Context, ref resource.ChannelRef) (v1.Chan
 }
 
 // ChannelHistory lists the recent moves of a channel, newest first. With rollouts, it adds those that were halted or aborted.
-func (s *Galleries) ChannelHistory(_ context.Context, ref resource.ChannelRef, rollouts bool) ([]gallery.ChannelMove, error) {
+func (s *Galleries) ChannelHistory(ctx context.Context, ref resource.ChannelRef, rollouts bool) ([]gallery.ChannelMove, error) {
 	v := s.o.State.View()
 	c, err := found(v.Channel(ref.Image, ref.Name), "get channel", ref.String())
-	return channelHistory(v, &c, rollouts), err
+	return channelHistory(ctx, v, &c, rollouts), err
 }
 
 func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {

@@ -90,6 +90,20 @@ func TestTheRecordOfReleases(t *testing.T) {
 		c.says(t, "verify "+one+" g/i", 0, "g/i/1.0.0")
 		c.says(t, "verify "+one+" g/other", 9, "does not match")
 	})
+	t.Run("another tenant learns no names", func(t *testing.T) {
+		c.ok(t, "acl", "tenant", "create", "research")
+		c.ok(t, "acl", "principal", "create", "guest", "--tenant", "research", "--secret=false")
+		c.ok(t, "acl", "role", "assign", "Compute Gallery Image Reader", "guest", "--scope", "g/i")
+		sub := strings.Split(read[v1.Version](t, c.user, "version", "show", "g/i/2.0.0").ID, "/")[2]
+		guest := c.with("LOGGIA_TOKEN="+strings.TrimSpace(c.ok(t, "token", "create", "guest", "--principal", "guest")),
+			"LOGGIA_SUBSCRIPTION="+sub)
+		for _, command := range []string{"channel history g/i/stable", "rollout status g/i/stable", "version show g/i/2.0.0", "version list g/i"} {
+			ci.says(t, command+" -o json", 0, "alice")
+			if r := guest.says(t, command+" -o json", 0, "2.0.0"); strings.Contains(r.out, "yName") {
+				t.Errorf("%s names a principal to another tenant:\n%s", command, r.out)
+			}
+		}
+	})
 	t.Run("events in names", func(t *testing.T) {
 		c.says(t, "rollout start g/other/stable 1.0.0 --waves 100% --dry-run", 3)
 		c.ok(t, "channel", "set", "g/i/dev", "1.0.0")
