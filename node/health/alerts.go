@@ -13,9 +13,6 @@ import (
 	"loggia/gallery"
 )
 
-// aftermathTime is how long a warning may outlast its cause. A replication backs off for up to half of that.
-const aftermathTime = 10 * time.Minute
-
 // reporterPrefix precedes a node's ID in the caller of an event about a problem that only this node can see.
 const reporterPrefix = "node "
 
@@ -76,7 +73,8 @@ func (a *Alerts) observe(s scan, now time.Time) {
 
 	reachable := map[gallery.NodeID]time.Time{}
 	for id, reaches := range s.reaches {
-		if reachable[id] = (time.Time{}); reaches {
+		reachable[id] = time.Time{}
+		if reaches {
 			reachable[id] = cmp.Or(a.reachable[id], now)
 		}
 	}
@@ -127,7 +125,9 @@ func (a *Alerts) Due(open map[string]gallery.Event) (due []gallery.Event) {
 			continue
 		}
 		resolved := problemEvent(v1.Problem{ID: id, Code: e.Code, Subject: subjectOf(e)}, "")
-		resolved.Operation, resolved.Status, resolved.Resource = gallery.AlertProblemResolved, gallery.EventSucceeded, e.Resource
+		resolved.Operation = gallery.AlertProblemResolved
+		resolved.Status = gallery.EventSucceeded
+		resolved.Resource = e.Resource
 		due = append(due, resolved)
 	}
 	return append(due, a.opened(open, stillOpen)...)
@@ -150,7 +150,8 @@ func (a *Alerts) opened(open map[string]gallery.Event, counts map[alertGroup]int
 	for _, s := range problems {
 		e := problemEvent(s.Problem, s.reporter)
 		group := groupOf(e)
-		if counts[group]++; counts[group] > maxLogged && kindOf(s.Problem).plural != "" {
+		counts[group]++
+		if counts[group] > maxLogged && kindOf(s.Problem).plural != "" {
 			omitted[group]++
 			continue
 		}
@@ -172,10 +173,8 @@ func (a *Alerts) isAlarming(s sighting) bool {
 		return false
 	}
 	delay := max(relapseTime, kind.logDelay)
-	if s.wasEffect && s.Severity == failed {
+	if s.wasEffect {
 		delay = max(delay, restartTime)
-	} else if s.wasEffect {
-		delay = max(delay, aftermathTime)
 	}
 	return a.lasted(s.uncaused, delay)
 }

@@ -73,7 +73,7 @@ func TestOutageIsTwoAlerts(t *testing.T) {
 	l.expect("", restartTime)
 	l.expect("", time.Hour, node, store, stuck)
 	l.expect("-node-down", restartTime, store, stuck)
-	l.expect("", aftermathTime/2, stuck)
+	l.expect("", restartTime/2, stuck)
 	l.expect("", time.Hour)
 }
 

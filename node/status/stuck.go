@@ -42,6 +42,8 @@ type progressMark struct {
 	retries int    // of the running attempt, at the last check
 	failure string // the latest since then, if any
 	aborted bool   // an attempt has failed since then
+
+	outageRetry time.Time // the replica's NextRetry, if its backoff ran during an outage of its store
 }
 
 // isQueued reports whether a replica could be retried, but waits while others grow. Its last error then says nothing
@@ -69,9 +71,13 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 
 		d := running[Key{string(r.Key.Disk), r.Key.Slot}]
 		mark, known := s.marks[r.Key]
+		// A backoff can outlast the outage that caused it. Only the next attempt tells whether the replica is stuck.
+		store := v.Store(r.Store)
+		inOutage := store != nil && store.State != gallery.StoreOK
+		afterOutage := !inOutage && r.Claim == nil && !r.NextRetry.IsZero() && r.NextRetry.Equal(mark.outageRetry)
 		bytes := max(d.Have+d.Sent, r.Progress.Have+r.Progress.Sent)
 		switch {
-		case !known || s.isQueued(r):
+		case !known || s.isQueued(r) || afterOutage:
 			mark = progressMark{bytes: max(bytes, mark.bytes), reached: time.Now()}
 		case bytes >= mark.bytes+stuckBytes:
 			mark = progressMark{bytes: bytes, reached: time.Now()}
@@ -85,6 +91,9 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 			mark.failure = "requests to " + cmp.Or(d.Source, "the source") + " fail or stall"
 		}
 		mark.retries = d.Retries
+		if inOutage || afterOutage {
+			mark.outageRetry = r.NextRetry
+		}
 		marks[r.Key] = mark
 
 		if mark.failure != "" && time.Since(mark.reached) >= stuckTimeout {

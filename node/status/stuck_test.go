@@ -52,3 +52,27 @@ func TestSlowStoreDoesNotMakeAReplicaStuck(t *testing.T) {
 		})
 	}
 }
+
+func TestBackoffThatOutlastsAnOutageIsNotStuck(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		rows := &replicaState{}
+		s := &StuckReplicas{Region: "a", State: rows, Own: NewRegistry(steady.System{}), Clock: steady.System{}}
+		r := gallery.Replica{Key: gallery.ReplicaKey{Disk: "disk", Region: "a", Slot: 1}, Store: "main", LastError: "no response"}
+		expect := func(when string, store gallery.StoreState, stuck bool) {
+			rows.view = stateWith(t, func(tx *state.Tx) {
+				state.Put(tx, &gallery.Store{ID: r.Store, Region: "a", Name: "main", State: store})
+				state.Put(tx, new(r))
+			})
+			s.Problems()
+			time.Sleep(stuckTimeout)
+			if got := len(s.Problems()) > 0; got != stuck {
+				t.Errorf("%s: stuck is %t", when, got)
+			}
+		}
+		r.NextRetry = time.Now().Add(time.Hour)
+		expect("during the outage", gallery.StoreUnavailable, true)
+		expect("after the outage", gallery.StoreOK, false)
+		r.NextRetry = time.Now().Add(time.Hour)
+		expect("after another failure", gallery.StoreOK, true)
+	})
+}
