@@ -124,6 +124,9 @@ func parseTagFlag(flag string, list []string) (map[string]string, error) {
 		if !ok || k == "" {
 			return nil, clierr.Usagef("%s: %q: must be KEY=VALUE", flag, item)
 		}
+		if strings.HasPrefix(k, `"`) { // the quoting of CSV, which the console of 0.11.0 put into its commands
+			return nil, clierr.Usagef("%s: %q: a key must not start with a quote; write KEY=VALUE as it is, with its commas", flag, item)
+		}
 		m[k] = v
 	}
 	return m, nil

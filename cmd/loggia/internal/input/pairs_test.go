@@ -31,3 +31,9 @@ func TestListsSplitOnlyBeforeAKey(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestQuotedTagIsRefused(t *testing.T) {
+	if got, err := ParseTags([]string{`"site=Berlin, Mitte"`}); err == nil {
+		t.Errorf("got %q", got)
+	}
+}
