@@ -69,7 +69,7 @@ func TestBlankEncryptionStopsPlainBackups(t *testing.T) {
 		if err := os.WriteFile(file, []byte("data: /d\nregion: west\nbackups:\n  directory: "+d.path+"\n  encryption:\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		o, err := config.Load(file, nil, nil)
+		o, err := config.Load(file, func(string) (string, bool) { return "", false }, nil)
 		if err != nil || CheckConfig(o) == nil {
 			t.Fatalf("the configuration must load, and fail its check: %v", err)
 		}

@@ -408,9 +408,13 @@ func TestStoresCorrectEachOther(t *testing.T) {
 		if name == "east is unread" {
 			unread = gallery.ErrUnavailable
 		}
+		eastIndex := uint64(30)
+		if name == "a channel moved on" { // a newer catalog would have the move
+			eastIndex = 10
+		}
 		changes := merge([]storeReport{
 			{store: west, Evidence: resource.Evidence{Generation: 1, Index: 15, Findings: c.west}},
-			{store: east, err: unread, Evidence: resource.Evidence{Generation: 1, Index: 30, Findings: c.east}},
+			{store: east, err: unread, Evidence: resource.Evidence{Generation: 1, Index: eastIndex, Findings: c.east}},
 		})
 		got := "open"
 		switch {

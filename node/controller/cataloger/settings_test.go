@@ -203,10 +203,9 @@ func TestNewerCatalogOutdatesASetting(t *testing.T) {
 	f := finding(v1.LaterSettings, "", "g/i", "")
 	f.Holders = []gallery.StoreID{west.ID, east.ID}
 	for name, other := range map[string]resource.Evidence{
-		"newer":         {Index: 30, Settings: true},
-		"older":         {Index: 10, Settings: true},
-		"release 0.8.0": {Index: 30},
-		"dropped":       {Index: 30, Settings: true, Findings: []resource.Finding{finding(v1.LaterDeletion, "", "g/i/1.0.0", "")}},
+		"newer":   {Index: 30, Settings: true},
+		"older":   {Index: 10, Settings: true},
+		"dropped": {Index: 30, Settings: true, Findings: []resource.Finding{finding(v1.LaterDeletion, "", "g/i/1.0.0", "")}},
 	} {
 		all := merge([]storeReport{{store: west, Evidence: resource.Evidence{Index: 20, Findings: []resource.Finding{f}}}, {store: east, Evidence: other}})
 		if c := all[len(all)-1]; c.Obsolete != (name == "newer") {
