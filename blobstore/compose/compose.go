@@ -3,7 +3,6 @@ package compose
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	"loggia/blobstore"
@@ -19,16 +18,6 @@ type Options struct {
 	Metrics *metrics.Metrics // nil: not counted
 	Limiter *limit.Limiter   // may be shared between stores; nil: not limited
 	Reserve reserve.Options
-	Retry   *retry.Options // nil means retry.Default
-}
-
-// Validate checks the options.
-func (o Options) Validate() error {
-	var err error
-	if o.Metrics != nil && o.Name == "" {
-		err = errors.New("compose: metrics need the store's name")
-	}
-	return errors.Join(err, o.Reserve.Validate())
 }
 
 // Store is a fully decorated store. It always implements blobstore.Copier, so use blobstore.CanCopy to find out whether
@@ -36,12 +25,8 @@ func (o Options) Validate() error {
 type Store struct {
 	*retry.Store
 
-	Space   *reserve.Store // free space
-	Limiter *limit.Limiter // nil if Options.Limiter was nil
+	Space *reserve.Store // free space
 }
-
-// Run monitors the store's free space until ctx ends.
-func (s *Store) Run(ctx context.Context) error { return s.Space.Run(ctx) }
 
 // Wrap adds these decorators, from the outermost to the innermost:
 //
@@ -51,12 +36,9 @@ func (s *Store) Run(ctx context.Context) error { return s.Space.Run(ctx) }
 //	metrics  measures each attempt, excluding waits
 func Wrap(next blobstore.Store, o Options) *Store {
 	policies := retry.Default()
-	if o.Retry != nil {
-		policies = *o.Retry
-	}
 	if o.Metrics != nil {
 		next = metrics.NewStore(next, o.Metrics, o.Name)
-		policies.Observe = both(policies.Observe, o.Metrics.Retries(o.Name))
+		policies.Observe = o.Metrics.Retries(o.Name)
 	}
 	if o.Limiter != nil {
 		if o.Metrics != nil {
@@ -65,17 +47,7 @@ func Wrap(next blobstore.Store, o Options) *Store {
 		next = limit.NewStore(next, o.Limiter)
 	}
 	space := reserve.New(next, o.Reserve)
-	return &Store{Store: retry.New(space, policies), Space: space, Limiter: o.Limiter}
-}
-
-func both(a, b func(retry.Event)) func(retry.Event) {
-	if a == nil {
-		return b
-	}
-	return func(e retry.Event) {
-		a(e)
-		b(e)
-	}
+	return &Store{Store: retry.New(space, policies), Space: space}
 }
 
 // ReadObserver is told when a Get, or a Read of its body, waits for the store. Calls may overlap.

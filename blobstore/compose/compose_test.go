@@ -12,7 +12,6 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/blobstore/metrics"
 	"loggia/blobstore/reserve"
-	"loggia/blobstore/retry"
 	"loggia/blobstore/storetest"
 	"loggia/testing/harness/faults"
 )
@@ -23,11 +22,7 @@ func options(t *testing.T) Options {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := Options{Name: "s", Metrics: m, Limiter: limit.New(limit.Options{Requests: 8}), Reserve: reserve.Options{Floor: 1}}
-	if err := o.Validate(); err != nil {
-		t.Fatal(err)
-	}
-	return o
+	return Options{Name: "s", Metrics: m, Limiter: limit.New(limit.Options{Requests: 8}), Reserve: reserve.Options{Floor: 1}}
 }
 
 func TestContract(t *testing.T) {
@@ -51,32 +46,18 @@ func TestFailuresPassThroughAll(t *testing.T) {
 	below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Put, Count: 2, Err: blobstore.ErrDamaged},
 		faults.Rule{Op: faults.Put, From: 2, Count: 1, Err: blobstore.ErrFull})
 	o := options(t)
-	var events int
-	policies := retry.Default()
-	policies.Random = func() float64 { return 0 }
-	policies.Observe = func(retry.Event) { events++ }
-	o.Retry = &policies
 	s := Wrap(below, o)
 	s.Space.Check(t.Context())
 	if err := s.Put(t.Context(), "k", nil); err != nil {
 		t.Fatalf("damage that passes: %v", err)
 	}
-	if events != 2 || below.Calls(faults.Put) != 3 {
-		t.Errorf("%d events, %d calls; want 2, 3", events, below.Calls(faults.Put))
+	if below.Calls(faults.Put) != 3 {
+		t.Errorf("%d calls, want 3", below.Calls(faults.Put))
 	}
 	if err := s.Put(t.Context(), "k", nil); !errors.Is(err, blobstore.ErrFull) {
 		t.Fatalf("got %v, want ErrFull", err)
 	}
-	if n := s.Limiter.InFlight(); n != 0 {
+	if n := o.Limiter.InFlight(); n != 0 {
 		t.Errorf("%d slots held", n)
-	}
-}
-
-func TestValidate(t *testing.T) {
-	o := options(t)
-	o.Name = ""
-	o.Reserve.Floor = -1
-	if err := o.Validate(); err == nil {
-		t.Error("accepted")
 	}
 }

@@ -30,7 +30,6 @@ func (b *breaker) suspect(r Request) {
 			r.Object = old.Object
 		}
 		r.Size = max(r.Size, old.Size)
-		r.capacity = r.capacity || old.capacity
 	}
 	if b.request == nil || *b.request != r {
 		b.request = &r
@@ -45,12 +44,9 @@ func (m *Monitor) run(ctx context.Context, b *breaker) {
 	for ctx.Err() == nil {
 		select {
 		case <-b.wake:
-			for suspect := true; suspect && ctx.Err() == nil; {
-				pause, _ := m.step(ctx, b)
+			for pause := b.minPause; pause > 0; {
+				pause, _ = m.step(ctx, b)
 				_ = backoff.Sleep(ctx, pause)
-				m.mu.Lock()
-				suspect = b.request != nil
-				m.mu.Unlock()
 			}
 		case <-ctx.Done():
 		}
@@ -58,7 +54,7 @@ func (m *Monitor) run(ctx context.Context, b *breaker) {
 }
 
 // step sends one probe if the store is suspect, and records the result. It returns the pause before the next probe, and
-// the probe's error.
+// the probe's error. The pause is 0 if the store is not suspect or ctx has ended.
 func (m *Monitor) step(ctx context.Context, b *breaker) (time.Duration, error) {
 	m.mu.Lock()
 	request := b.request
@@ -74,7 +70,7 @@ func (m *Monitor) step(ctx context.Context, b *breaker) (time.Duration, error) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch {
+	switch held := time.Until(b.heldUntil); {
 	case errors.As(err, new(outage)): // the reads have a breaker of their own
 		m.refused = refusals{}
 		if b.fault == nil {
@@ -89,8 +85,8 @@ func (m *Monitor) step(ctx context.Context, b *breaker) (time.Duration, error) {
 			m.setFault(b, &Fault{cause, err, *request})
 		}
 		return m.pause(b), err
-	case time.Now().Before(b.heldUntil):
-		return time.Until(b.heldUntil), nil
+	case held > 0:
+		return held, nil
 	default:
 		if !b.failingSince.IsZero() {
 			m.refused = refusals{} // a fault or an outage that has ended explains them

@@ -50,8 +50,6 @@ const (
 type Request struct {
 	Object string // the key of a read; empty for the identity object
 	Size   int    // of a write, in bytes
-
-	capacity bool // the request was for the store's capacity
 }
 
 // Fault is a failure of reads or writes that has outlasted its limit.
@@ -74,7 +72,6 @@ type Options struct {
 	ProbeKey    string // the object that probes write and delete
 	// Metadata is a prefix of keys whose writes prove nothing about the writes of image data.
 	Metadata string
-	Writes   *Fault // a fault that CheckWrites has found through another client of the same store
 	Changed  func() // called when a fault begins, changes or ends; it must not block or call the Monitor; may be nil
 }
 
@@ -88,8 +85,7 @@ type Monitor struct {
 
 	mu            sync.Mutex
 	reads, writes breaker
-	lastFailed    string            // the object of the latest read that failed
-	lastGood      map[string]string // by kindOf: the object that was last read or written
+	lastFailed    string // the object of the latest read that failed
 	refused       refusals
 	pending       map[context.Context]context.CancelCauseFunc // the writes in progress
 }
@@ -100,18 +96,13 @@ const maxHangingProbes = 16
 // New decorates a store. It sends no probes until Run is called.
 func New(next blobstore.Store, o Options) *Monitor {
 	m := &Monitor{
-		Store:    next,
-		o:        o,
-		probes:   make(chan struct{}, maxHangingProbes),
-		lastGood: map[string]string{},
-		pending:  map[context.Context]context.CancelCauseFunc{},
+		Store:   next,
+		o:       o,
+		probes:  make(chan struct{}, maxHangingProbes),
+		pending: map[context.Context]context.CancelCauseFunc{},
 	}
 	m.reads = breaker{wake: make(chan struct{}, 1), probe: m.probeReads, limit: readLimitOf, minPause: minReadPause}
 	m.writes = breaker{wake: make(chan struct{}, 1), probe: m.probeWrites, limit: writeLimitOf, minPause: steadyPause}
-	if o.Writes != nil {
-		m.writes.suspect(o.Writes.Request)
-		m.writes.fault, m.writes.failingSince = o.Writes, time.Now()
-	}
 	return m
 }
 

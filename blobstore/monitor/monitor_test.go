@@ -144,6 +144,7 @@ func TestObjectOrStore(t *testing.T) {
 		"one of two packs":          {[]string{pack, otherPack}, pack, true},
 		"all packs":                 {[]string{pack, otherPack, otherTenant}, "/p/", false},
 		"the only pack of a tenant": {[]string{pack, otherTenant}, pack, true},
+		"all packs of a tenant":     {[]string{pack, otherPack, otherTenant}, "d/1/p/", true},
 		"the only pack":             {[]string{pack}, pack, false},
 	} {
 		bubble.Test(t, func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"path"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +23,9 @@ const (
 )
 
 var errListed = errors.New("enough objects are listed")
+
+// noRetries continues a read after a cut connection, and repeats nothing else.
+var noRetries retry.Options
 
 func readLimitOf(err error, failing time.Duration) (Cause, bool) {
 	if errors.Is(err, blobstore.ErrThrottled) && failing < throttleLimit {
@@ -54,15 +56,6 @@ func (m *Monitor) CheckReads(ctx context.Context) error {
 	return nil
 }
 
-// Capacity implements blobstore.Store. A store whose capacity cannot be read cannot be kept within its quota.
-func (m *Monitor) Capacity(ctx context.Context) (blobstore.Capacity, error) {
-	c, err := m.Store.Capacity(ctx)
-	if ctx.Err() == nil && blamesStore(err) && !errors.Is(err, blobstore.ErrThrottled) {
-		m.SuspectReads(Request{capacity: true})
-	}
-	return c, err
-}
-
 // Get implements blobstore.Store.
 func (m *Monitor) Get(ctx context.Context, key string, off, n int64) (_ io.ReadCloser, err error) {
 	r := &watchedRead{m: m, credit: slowRead}
@@ -86,7 +79,6 @@ type watchedRead struct {
 	object string
 	credit time.Duration // how much longer it may wait
 	timer  *time.Timer
-	failed atomic.Bool
 }
 
 func (r *watchedRead) Read(p []byte) (int, error) {
@@ -95,15 +87,6 @@ func (r *watchedRead) Read(p []byte) (int, error) {
 	n, err := r.ReadCloser.Read(p)
 	r.account(began, n, err)
 	return n, err
-}
-
-func (r *watchedRead) Close() error {
-	if !r.failed.Load() {
-		r.m.mu.Lock()
-		r.m.lastGood[kindOf(r.object)] = r.object
-		r.m.mu.Unlock()
-	}
-	return r.ReadCloser.Close()
 }
 
 func (r *watchedRead) account(began time.Time, n int, err error) {
@@ -117,7 +100,6 @@ func (r *watchedRead) account(began time.Time, n int, err error) {
 }
 
 func (r *watchedRead) suspect() {
-	r.failed.Store(true)
 	r.m.SuspectReads(Request{Object: r.object})
 }
 
@@ -133,13 +115,7 @@ func kindOf(key string) string {
 // probeReads fails if the identity cannot be read in time, or neither the request's object nor one of its controls.
 func (m *Monitor) probeReads(ctx context.Context, r Request) error {
 	began, before := time.Now(), m.delivered.Load()
-	_, err := m.tryRead(ctx, m.o.IdentityKey)
-	if !blamesStore(err) && r.capacity {
-		err = m.within(ctx, readProbeTimeout, func(ctx context.Context) error {
-			_, err := m.Store.Capacity(ctx)
-			return err
-		})
-	}
+	_, err := m.tryRead(ctx, m.o.IdentityKey, noRetries)
 	if !blamesStore(err) && r.Object != "" {
 		err = m.tryObject(ctx, r.Object)
 	}
@@ -152,58 +128,48 @@ func (m *Monitor) probeReads(ctx context.Context, r Request) error {
 
 // tryObject returns the error of reading an object, unless a control can be read. One bad object is not the store's fault.
 func (m *Monitor) tryObject(ctx context.Context, key string) error {
-	size, err := m.tryRead(ctx, key)
+	size, err := m.tryRead(ctx, key, noRetries)
 	if !blamesStore(err) {
 		return nil
 	}
-	for _, control := range m.controls(ctx, key, size/2) {
-		read, failed := m.tryRead(ctx, control)
-		if failed == nil && read >= size/2 {
-			return nil
-		}
-		if cause := causeOf(failed); cause == Silent || cause == Slow {
-			break // each further control would delay the verdict by a timeout
+	for _, prefix := range []string{path.Dir(path.Dir(key)) + "/", ""} { // the object's repository, and then the store
+		for _, control := range m.controls(ctx, prefix, key, size/2) {
+			_, failed := m.tryRead(ctx, control, noRetries)
+			if failed == nil {
+				return nil
+			}
+			if cause := causeOf(failed); cause == Silent || cause == Slow {
+				return err // each further control would delay the verdict by a timeout
+			}
 		}
 	}
 	return err
 }
 
-// controls returns up to 3 other objects of the same kind: the one that was last read or written, and the first and last
-// of minSize bytes in a listing. That covers the object's repository or, if it has none, the store.
-func (m *Monitor) controls(ctx context.Context, key string, minSize int64) []string {
-	var found []string
-	for _, prefix := range []string{path.Dir(path.Dir(key)) + "/", ""} {
-		var similar []string
-		listed := 0
-		err := m.within(ctx, readProbeTimeout, func(ctx context.Context) error {
-			return m.Store.List(ctx, prefix, "", func(object blobstore.Info) error {
-				if object.Key != key && object.Size >= minSize && kindOf(object.Key) == kindOf(key) {
-					similar = append(similar, object.Key)
-				}
-				if listed++; listed == maxListed {
-					return errListed
-				}
-				return nil
-			})
+// controls returns the first and the last other object of the same kind and of minSize bytes in a listing.
+func (m *Monitor) controls(ctx context.Context, prefix, key string, minSize int64) []string {
+	var similar []string
+	listed := 0
+	err := m.within(ctx, readProbeTimeout, func(ctx context.Context) error {
+		return m.Store.List(ctx, prefix, "", func(object blobstore.Info) error {
+			if object.Key != key && object.Size >= minSize && kindOf(object.Key) == kindOf(key) {
+				similar = append(similar[:min(len(similar), 1)], object.Key)
+			}
+			listed++
+			if listed == maxListed {
+				return errListed
+			}
+			return nil
 		})
-		if err != nil && !errors.Is(err, errListed) {
-			break
-		}
-		if len(similar) > 0 {
-			found = []string{similar[0], similar[len(similar)-1]}
-			break
-		}
+	})
+	if err != nil && !errors.Is(err, errListed) {
+		return nil
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if good := m.lastGood[kindOf(key)]; good != "" && good != key {
-		found = slices.Insert(found, 0, good)
-	}
-	return slices.Compact(found)
+	return similar
 }
 
 // tryRead reads the start of an object. It returns how many bytes it requested, or 0 if the object's size is unknown.
-func (m *Monitor) tryRead(ctx context.Context, key string) (int64, error) {
+func (m *Monitor) tryRead(ctx context.Context, key string, retries retry.Options) (int64, error) {
 	var size atomic.Int64
 	var arrived atomic.Bool
 	err := m.within(ctx, readProbeTimeout, func(ctx context.Context) error {
@@ -216,8 +182,7 @@ func (m *Monitor) tryRead(ctx context.Context, key string) (int64, error) {
 			n = min(info.Size, readProbeSize)
 			size.Store(n)
 		}
-		resuming := retry.New(m.Store, retry.Options{}) // continues after a cut connection, and repeats nothing else
-		body, err := resuming.Get(ctx, key, 0, n)
+		body, err := retry.New(m.Store, retries).Get(ctx, key, 0, n)
 		if err != nil {
 			return err
 		}

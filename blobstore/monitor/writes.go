@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"io"
 	"strings"
 	"time"
 
@@ -68,17 +67,17 @@ func (m *Monitor) SuspectWrites(r Request) {
 	m.writes.suspect(Request{Size: r.Size})
 }
 
-// CheckWrites probes until a write succeeds or writes have a fault, which it returns. It fails if the store cannot be
-// read either. It is for a Monitor that does not Run.
-func (m *Monitor) CheckWrites(ctx context.Context) (*Fault, error) {
+// CheckWrites probes until a write succeeds or writes have a fault. It fails if the store cannot be read either. It must
+// return before Run is called.
+func (m *Monitor) CheckWrites(ctx context.Context) error {
 	m.SuspectWrites(Request{})
 	for {
 		pause, err := m.step(ctx, &m.writes)
-		if fault := m.Verdict().Writes; fault != nil || err == nil {
-			return fault, nil
+		if err == nil || m.Verdict().Writes != nil {
+			return nil
 		}
 		if errors.As(err, new(outage)) || backoff.Sleep(ctx, pause) != nil {
-			return nil, err
+			return err
 		}
 	}
 }
@@ -117,7 +116,7 @@ func (m *Monitor) write(parent context.Context, key string, size int, call func(
 	// A failed copy may be the fault of its source.
 	imageData := size > 0 && (m.o.Metadata == "" || !strings.HasPrefix(key, m.o.Metadata))
 	if err == nil && imageData {
-		m.wrote(key, size)
+		m.wrote(size)
 	}
 	if err == nil || parent.Err() != nil {
 		return err
@@ -143,8 +142,7 @@ func (m *Monitor) write(parent context.Context, key string, size int, call func(
 }
 
 // wrote records a write of image data. It restarts the clocks of the failures that were not far larger. m.mu is held.
-func (m *Monitor) wrote(key string, size int) {
-	m.lastGood[kindOf(key)] = key
+func (m *Monitor) wrote(size int) {
 	if size >= m.refused.size/2 {
 		m.refused = refusals{}
 	}
@@ -177,17 +175,8 @@ func (o outage) Unwrap() error { return o.error }
 
 // probeWrites first reads the identity. It retries that, so that stray errors of reads do not hide a fault of writes.
 func (m *Monitor) probeWrites(ctx context.Context, r Request) error {
-	retrying := retry.New(m.Store, retry.Default().Brief())
-	err := m.within(ctx, writeLimit, func(ctx context.Context) error {
-		body, err := retrying.Get(ctx, m.o.IdentityKey, 0, -1)
-		if err != nil {
-			return err
-		}
-		defer body.Close()
-		_, err = io.Copy(io.Discard, io.LimitReader(body, readProbeSize))
-		return err
-	})
-	if blamesStore(err) {
+	retries := retry.Default().Brief()
+	if _, err := m.tryRead(ctx, m.o.IdentityKey, retries); blamesStore(err) {
 		return outage{err}
 	}
 	data := make([]byte, min(max(r.Size, minWriteProbe), MaxWriteProbe))
@@ -197,7 +186,7 @@ func (m *Monitor) probeWrites(ctx context.Context, r Request) error {
 			return err
 		}
 		// A service that allows one write per second to an object may throttle the delete. The next probe reuses the key.
-		if err := retrying.Delete(ctx, m.o.ProbeKey); !errors.Is(err, blobstore.ErrThrottled) {
+		if err := retry.New(m.Store, retries).Delete(ctx, m.o.ProbeKey); !errors.Is(err, blobstore.ErrThrottled) {
 			return err
 		}
 		return nil

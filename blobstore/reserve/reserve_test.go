@@ -69,20 +69,21 @@ func TestFullBeforeTheDiskIs(t *testing.T) {
 }
 
 func TestSpaceIsMeasuredAgainBeforeARefusal(t *testing.T) {
-	now := time.Now()
-	s := New(memory.New(nil, 1000), Options{Floor: 300, Now: func() time.Time { return now }})
-	s.Check(t.Context())
-	if err := errors.Join(s.Put(t.Context(), "a", make([]byte, 500)), s.Delete(t.Context(), "a")); err != nil {
-		t.Fatal(err)
-	}
-	now = now.Add(maxRefusalAge)
-	if err := s.Put(t.Context(), "b", make([]byte, 500)); err != nil {
-		t.Errorf("into freed space: %v", err)
-	}
-	now = now.Add(maxRefusalAge)
-	if err := s.Put(t.Context(), "c", make([]byte, 201)); !errors.Is(err, blobstore.ErrFull) {
-		t.Errorf("into the floor: got %v, want ErrFull", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		s := New(memory.New(nil, 1000), Options{Floor: 300})
+		s.Check(t.Context())
+		if err := errors.Join(s.Put(t.Context(), "a", make([]byte, 500)), s.Delete(t.Context(), "a")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(maxRefusalAge)
+		if err := s.Put(t.Context(), "b", make([]byte, 500)); err != nil {
+			t.Errorf("into freed space: %v", err)
+		}
+		time.Sleep(maxRefusalAge)
+		if err := s.Put(t.Context(), "c", make([]byte, 201)); !errors.Is(err, blobstore.ErrFull) {
+			t.Errorf("into the floor: got %v, want ErrFull", err)
+		}
+	})
 }
 
 func TestManyPutsKeepTheFloor(t *testing.T) {
@@ -112,14 +113,14 @@ func TestRunFollowsTheStore(t *testing.T) {
 		disk := memory.New(nil, 1000)
 		below := faults.New(disk)
 		var changes atomic.Int64
-		s := New(below, Options{Floor: 300, Interval: time.Second, Changed: func() { changes.Add(1) }})
-		go func() { _ = s.Run(t.Context()) }()
+		s := New(below, Options{Floor: 300, Changed: func() { changes.Add(1) }})
+		go s.Run(t.Context())
 		step := func(err error, atFloor bool) {
 			t.Helper()
 			if err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(1500 * time.Millisecond)
+			time.Sleep(pollInterval + time.Second)
 			want(t, s, atFloor)
 		}
 		step(nil, false)
@@ -128,8 +129,8 @@ func TestRunFollowsTheStore(t *testing.T) {
 		step(disk.Delete(t.Context(), "k"), true) // a failed poll keeps the last capacity
 		below.Heal()
 		step(nil, false)
-		if changes.Load() != 2 {
-			t.Errorf("%d changes, want 2", changes.Load())
+		if changes.Load() != 4 {
+			t.Errorf("%d signals, want one for each of the 4 successful polls", changes.Load())
 		}
 	})
 }

@@ -3,10 +3,11 @@ package reserve
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
 	"loggia/blobstore"
+	"loggia/internal/failure"
+	"loggia/internal/printable"
 )
 
 type floorAccessKey struct{}
@@ -18,29 +19,26 @@ func WithFloorAccess(ctx context.Context) context.Context {
 }
 
 // Unwrap returns the store below.
-func (s *Store) Unwrap() blobstore.Store { return s.next }
+func (s *Store) Unwrap() blobstore.Store { return s.Store }
 
 // Put implements blobstore.Store. It fails with ErrFull before the floor is reached.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
-	if err := blobstore.CheckPut(key, len(data)); err != nil {
-		return fmt.Errorf("put: %w", err)
-	}
-	return s.grow(ctx, "put", key, int64(len(data)), func() error { return s.next.Put(ctx, key, data) })
+	return s.grow(ctx, "put", key, int64(len(data)), func() error { return s.Store.Put(ctx, key, data) })
 }
 
 // Copy implements blobstore.Copier, counting the copy's size.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
-	if !blobstore.CanCopy(s.next) {
-		return blobstore.Copy(ctx, s.next, from, to) // returns the ErrUnsupported error
+	if !blobstore.CanCopy(s.Store) {
+		return blobstore.Copy(ctx, s.Store, from, to) // returns the ErrUnsupported error
 	}
 	if err := blobstore.CheckKey(to); err != nil {
 		return fmt.Errorf("copy: %w", err)
 	}
-	info, err := s.next.Stat(ctx, from)
+	info, err := s.Store.Stat(ctx, from)
 	if err != nil {
 		return fmt.Errorf("copy: %w", err)
 	}
-	return s.grow(ctx, "copy", to, info.Size, func() error { return blobstore.Copy(ctx, s.next, from, to) })
+	return s.grow(ctx, "copy", to, info.Size, func() error { return blobstore.Copy(ctx, s.Store, from, to) })
 }
 
 // grow runs a call that writes n bytes, and updates the state from its result.
@@ -56,12 +54,13 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 		return fmt.Errorf("%s %s: %w", op, key, err)
 	}
 	err := call()
-	s.update(func() {
-		s.pending -= n
-		if err == nil {
-			s.written += n
-		}
-	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending -= n
+	if err == nil {
+		s.written += n
+	}
+	s.forgetRefusalLocked()
 	return err
 }
 
@@ -72,42 +71,19 @@ const maxRefusalAge = time.Second
 func (s *Store) needsPoll(n int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.stale && s.capacity.Known && n > s.roomLocked() &&
-		s.o.Now().Sub(s.checked) >= maxRefusalAge
+	return s.capacity.Known && n > s.roomLocked() && time.Since(s.checked) >= maxRefusalAge
 }
 
 // claim counts n bytes before they are written, so that concurrent puts also respect the floor.
 func (s *Store) claim(n int64, useFloor bool) error {
-	var refused error
-	s.update(func() {
-		if !useFloor {
-			refused = s.refuseLocked(n)
-		}
-		if refused == nil {
-			s.pending += n
-		} else {
-			s.denied = n
-		}
-	})
-	return refused
-}
-
-func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
-	return s.next.Get(ctx, key, off, n)
-}
-
-func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
-	return s.next.Stat(ctx, key)
-}
-
-func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
-	return s.next.List(ctx, prefix, after, fn)
-}
-
-// Delete implements blobstore.Store. The freed space is seen at the next poll.
-func (s *Store) Delete(ctx context.Context, key string) error { return s.next.Delete(ctx, key) }
-
-// Capacity implements blobstore.Store. It queries the store directly.
-func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
-	return s.next.Capacity(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if useFloor || !s.capacity.Known || n <= s.roomLocked() {
+		s.pending += n
+		return nil
+	}
+	s.denied = n
+	s.o.Changed()
+	free, floor := printable.Size(max(0, s.freeLocked())), printable.Size(s.o.Floor)
+	return failure.New(fmt.Errorf("%w: %s free, %s reserved", blobstore.ErrFull, free, floor), "")
 }

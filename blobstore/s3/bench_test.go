@@ -22,12 +22,12 @@ func BenchmarkObjects(b *testing.B) {
 	for _, kind := range s3servers.Kinds() {
 		srv := s3servers.Start(b, kind)
 		o := optionsFor(srv, srv.NewBucket(b))
-		o.Checksum = blobstore.ChecksumCRC32C
 		s, err := Open(o)
 		if err != nil {
 			b.Fatal(err)
 		}
 		b.Cleanup(func() { _ = s.Close() })
+		s.UseChecksum(blobstore.ChecksumCRC32C)
 		run := func(name string, fn func(key string) error) {
 			b.Run(string(kind)+"/"+name, func(b *testing.B) {
 				b.SetBytes(size)

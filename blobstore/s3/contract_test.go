@@ -43,8 +43,10 @@ func TestRealServers(t *testing.T) {
 			t.Run("ContractWithPrefixAndChecksum", func(t *testing.T) {
 				suite.Run(t, func(t *testing.T) blobstore.Store {
 					o := optionsFor(srv, srv.NewBucket(t))
-					o.Prefix, o.Checksum = "some/where", blobstore.ChecksumSHA256
-					return open(t, o)
+					o.Prefix = "some/where"
+					s := open(t, o)
+					s.UseChecksum(blobstore.ChecksumSHA256)
+					return s
 				})
 			})
 			for name, test := range map[string]func(*testing.T, s3servers.Server){
@@ -94,7 +96,7 @@ func testWrongCA(t *testing.T, srv s3servers.Server) {
 
 func testNoBucket(t *testing.T, srv s3servers.Server) {
 	for op, err := range calls(t.Context(), open(t, optionsFor(srv, "no-such-bucket"))) {
-		if srv.Kind == s3servers.SeaweedFS && op != "get" && op != "stat" && op != "capacity" {
+		if srv.Kind == s3servers.SeaweedFS && op != "get" && op != "stat" {
 			continue // an administrator's put creates the bucket, and the other calls come after it
 		}
 		if !errors.Is(err, ErrNoBucket) || !errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrNotFound) {
@@ -155,10 +157,10 @@ func testChecksums(t *testing.T, srv s3servers.Server) {
 		if _, err := s.Stat(t.Context(), key+"-wrong"); !errors.Is(err, blobstore.ErrNotFound) {
 			t.Errorf("%s, wrong: stat says %v, want ErrNotFound", kind, err)
 		}
-		enforced := optionsFor(srv, s.o.Bucket)
-		enforced.Checksum = kind
+		enforced := open(t, optionsFor(srv, s.o.Bucket))
+		enforced.UseChecksum(kind)
 		for _, n := range []int{0, 1 << 20} {
-			if err := open(t, enforced).Put(t.Context(), key, bytes.Repeat([]byte{1}, n)); err != nil {
+			if err := enforced.Put(t.Context(), key, bytes.Repeat([]byte{1}, n)); err != nil {
 				t.Errorf("put of %d bytes with %s: %v", n, kind, err)
 			}
 		}

@@ -20,10 +20,9 @@ func open(t *testing.T, o Options) *Store {
 func calls(ctx context.Context, s *Store) map[string]error {
 	_, getErr := s.Get(ctx, "k", 0, -1)
 	_, statErr := s.Stat(ctx, "k")
-	_, capErr := s.Capacity(ctx)
 	return map[string]error{
 		"put": s.Put(ctx, "k", []byte("x")), "get": getErr, "stat": statErr, "delete": s.Delete(ctx, "k"),
-		"list": s.List(ctx, "", "", func(blobstore.Info) error { return nil }), "capacity": capErr,
+		"list": s.List(ctx, "", "", func(blobstore.Info) error { return nil }),
 		"copy": s.Copy(ctx, "k", "l"),
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"time"
 
 	"loggia/blobstore"
@@ -13,13 +12,7 @@ import (
 const maxHealthRead = 64 << 10 // bytes
 
 // Capacity implements blobstore.Store. S3 does not report capacity, so Known is true only if a quota is configured.
-// Without Options.HealthKey, it also fails if the bucket is unreachable.
 func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
-	if s.o.HealthKey == "" {
-		if err := s.reachable(ctx); err != nil {
-			return blobstore.Capacity{}, wrap(ctx, "capacity", "", err)
-		}
-	}
 	if s.o.Quota == 0 {
 		return blobstore.Capacity{}, nil
 	}
@@ -33,7 +26,9 @@ func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 // reachable returns an error unless the bucket responds.
 func (s *Store) reachable(ctx context.Context) error {
 	if s.o.HealthKey == "" {
-		return s.headBucket(ctx)
+		// A policy with an s3:prefix condition denies HeadBucket, and a HEAD has no precise error.
+		_, err := s.firstKey(ctx, s.prefix)
+		return err
 	}
 	body, err := s.get(ctx, s.o.HealthKey, 0, -1)
 	if errors.Is(err, blobstore.ErrNotFound) {
@@ -44,23 +39,5 @@ func (s *Store) reachable(ctx context.Context) error {
 	}
 	defer body.Close()
 	_, err = io.Copy(io.Discard, io.LimitReader(body, maxHealthRead))
-	return err
-}
-
-func (s *Store) headBucket(ctx context.Context) error {
-	var headErr error
-	if !s.headBucketDenied.Load() {
-		var exists bool
-		exists, headErr = s.core.BucketExists(ctx, s.bucket)
-		if exists || headErr != nil && !needsCause(headErr) {
-			return headErr
-		}
-	}
-	// A policy with an s3:prefix condition denies HeadBucket, and versitygw returns 404 for unknown
-	// access keys too. A listing works in the first case, and has a precise error in all others.
-	_, err := s.firstKey(ctx, s.prefix)
-	if err == nil && statusCode(headErr) == http.StatusForbidden {
-		s.headBucketDenied.Store(true)
-	}
 	return err
 }

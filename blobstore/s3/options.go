@@ -16,7 +16,6 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"loggia/blobstore"
 	"loggia/internal/httpclient"
 	"loggia/internal/textinput"
 )
@@ -47,13 +46,8 @@ type Options struct {
 	Encryption Encryption // requested with every write; default none
 
 	// HealthKey names a small object that normally exists. If it is set, the store reads that object to see whether the
-	// bucket responds. Requests for the bucket itself cost more, and some policies allow only a listing. The caller
-	// must read it periodically, because Capacity then does not test the bucket.
+	// bucket responds. Otherwise it sends a listing, which costs more.
 	HealthKey string
-
-	// Checksum is the cheapest checksum that the service enforces, as found by a probe. It is empty while that is unknown.
-	// Put then sends CRC-32C (MD5 if that is rejected) and compares the object's size afterwards, as it does for ChecksumNone.
-	Checksum blobstore.Checksum
 
 	MaxRetries     int           // attempts inside minio-go; default 1, because package retry handles retries
 	ConnectTimeout time.Duration // for TCP and for TLS; default 10 s each
@@ -131,11 +125,6 @@ func (o Options) Validate() error {
 	case StyleAuto, StylePath, StyleVirtual:
 	default:
 		bad("path style: %q: must be auto, path or virtual", o.PathStyle)
-	}
-	switch o.Checksum {
-	case "", blobstore.ChecksumNone, blobstore.ChecksumCRC32C, blobstore.ChecksumSHA256, blobstore.ChecksumMD5:
-	default:
-		bad("checksum: %q is unknown", o.Checksum)
 	}
 
 	if o.MaxRetries < 1 || o.MaxRetries > 3 {

@@ -40,7 +40,6 @@ func TestValidate(t *testing.T) {
 		"prefix":          {func(o *Options) { o.Prefix = "a/b" }, ""},
 		"prefix slash":    {func(o *Options) { o.Prefix = "a/" }, "prefix"},
 		"style":           {func(o *Options) { o.PathStyle = "weird" }, "path style"},
-		"checksum":        {func(o *Options) { o.Checksum = "crc64" }, "checksum"},
 		"retries":         {func(o *Options) { o.MaxRetries = 10 }, "max retries"},
 		"timeout":         {func(o *Options) { o.StallTimeout = -1 }, "must not be negative"},
 		"quota":           {func(o *Options) { o.Quota = -1 }, "quota"},

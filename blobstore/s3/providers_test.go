@@ -21,20 +21,21 @@ import (
 
 // provider is a bucket with rules, and the settings that it needs.
 type provider struct {
-	options Options
-	rules   []fakes3.Rule
+	options  Options
+	rules    []fakes3.Rule
+	checksum blobstore.Checksum // as found by a probe
 }
 
 const testKMSKey = "arn:aws:kms:eu-west-1:111122223333:key/test"
 
 // providers returns new values, since some rules count requests.
 func providers() map[string]provider {
-	with := func(o Options, rules ...fakes3.Rule) provider { return provider{o, rules} }
+	with := func(o Options, rules ...fakes3.Rule) provider { return provider{options: o, rules: rules} }
 	return map[string]provider{
 		"throttling":          with(Options{}, fakes3.Every(4, fakes3.SlowDown)),
 		"server errors":       with(Options{}, fakes3.Every(12, fakes3.ServerError)),
 		"Object Lock":         with(Options{}, fakes3.ObjectLock),
-		"Object Lock, SHA256": with(Options{Checksum: blobstore.ChecksumSHA256}, fakes3.ObjectLock),
+		"Object Lock, SHA256": {checksum: blobstore.ChecksumSHA256, rules: []fakes3.Rule{fakes3.ObjectLock}},
 		"SSE-S3":              with(Options{Encryption: Encryption{Kind: SSES3}}, fakes3.Encryption("AES256", "")),
 		"SSE-KMS":             with(Options{Encryption: Encryption{Kind: SSEKMS}}, fakes3.Encryption("aws:kms", "")),
 		"minimal policy":      with(Options{Prefix: "loggia", HealthKey: "health"}, fakes3.PrefixPolicy("loggia")),
@@ -66,6 +67,7 @@ func (p provider) start(t *testing.T) (*Store, *fakes3.Server) {
 	o.Credentials = Credentials{AccessKey: fakes3.AccessKey, SecretKey: fakes3.SecretKey}
 	s := open(t, o)
 	s.retries = withoutWaits()
+	s.UseChecksum(p.checksum)
 	return s, server
 }
 
@@ -89,7 +91,7 @@ func TestEveryMethodMeetsTheProviders(t *testing.T) {
 		"Put", "Get", "Stat", "List", "Delete", "Copy", "Capacity", "PutIfAbsent", "Presign", // the probe, and the conformance suite
 		"PutChecksum", "Time", "ExpiryRules", "Warnings", // the probe
 		"Upload", "OpenObject", "KeepsDeleted", "LocksObjects", // TestProviders
-		"Close", "SetCredentials", // no request
+		"Close", "SetCredentials", "UseChecksum", // no request
 	}
 	for method := range reflect.TypeFor[*Store]().Methods() {
 		if !slices.Contains(tested, method.Name) {
@@ -201,9 +203,6 @@ func TestFailuresNameTheirCause(t *testing.T) {
 			server.SetRules(fakes3.Refuse(refusal))
 			errs := calls(t.Context(), s)
 			_, errs["open"] = s.OpenObject(t.Context(), "k")
-			if o.HealthKey != "" {
-				delete(errs, "capacity") // sends no request
-			}
 			if refusal == hiding {
 				delete(errs, "put") // see retryFolderRace
 			}
@@ -263,7 +262,7 @@ func TestDeniedWritesNameTheEncryptionSettings(t *testing.T) {
 }
 
 func TestHealthCheckNeedsNoListing(t *testing.T) {
-	s, server := provider{Options{Prefix: "p", HealthKey: "health"}, []fakes3.Rule{fakes3.PrefixPolicy("p")}}.start(t)
+	s, server := provider{options: Options{Prefix: "p", HealthKey: "health"}, rules: []fakes3.Rule{fakes3.PrefixPolicy("p")}}.start(t)
 	if err := s.Put(t.Context(), "health", []byte("x")); err != nil {
 		t.Fatal(err)
 	}

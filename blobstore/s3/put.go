@@ -41,6 +41,13 @@ type write struct {
 	ifAbsent bool
 }
 
+// UseChecksum sets the cheapest checksum that the service enforces, as found by a probe. Until then, Put sends CRC-32C
+// (MD5 if that is rejected) and compares the object's size afterwards, as it does for ChecksumNone.
+func (s *Store) UseChecksum(kind blobstore.Checksum) {
+	s.enforced.Store(kind)
+	s.needsMD5.Store(false)
+}
+
 // putVerified chooses a checksum and uploads the object with it. Once the service has rejected another checksum and
 // accepted MD5, the store keeps using MD5. Some services do not support CRC-32C, and under Object Lock a signed SHA-256
 // does not count as a checksum.
@@ -48,7 +55,8 @@ func (s *Store) putVerified(ctx context.Context, w write) error {
 	putWith := func(kind blobstore.Checksum) error {
 		return s.put(ctx, w, kind, func() []byte { return kind.Sum(w.data) })
 	}
-	kind := s.o.Checksum
+	enforced, _ := s.enforced.Load().(blobstore.Checksum)
+	kind := enforced
 	switch {
 	case kind == blobstore.ChecksumCRC32C, kind == blobstore.ChecksumMD5:
 		return putWith(kind)
@@ -65,7 +73,7 @@ func (s *Store) putVerified(ctx context.Context, w write) error {
 			s.needsMD5.Store(true)
 		}
 	}
-	if err != nil || kind == s.o.Checksum {
+	if err != nil || kind == enforced {
 		return err
 	}
 	return s.compareSize(ctx, w.op, w.key, int64(len(w.data)))

@@ -51,8 +51,9 @@ func mockRoles(t *testing.T) (url string, down *atomic.Bool) {
 func TestCredentialSources(t *testing.T) {
 	roles, _ := mockRoles(t)
 	var signed atomic.Value
-	s := mockBucket(t, func(_ http.ResponseWriter, r *http.Request) {
+	s := mockBucket(t, func(w http.ResponseWriter, r *http.Request) {
 		signed.Store(r.Header.Get("X-Amz-Security-Token") + " " + r.Header.Get("Authorization"))
+		w.WriteHeader(http.StatusNoContent)
 	})
 	s.o.Insecure = true
 	file := func(text string) string {
@@ -64,7 +65,7 @@ func TestCredentialSources(t *testing.T) {
 	}
 	expectKey := func(key string) {
 		t.Helper()
-		_, err := s.Capacity(t.Context())
+		err := s.Delete(t.Context(), "k")
 		if err != nil || !strings.HasPrefix(signed.Load().(string), "session AWS4-HMAC-SHA256 Credential="+key+"/") {
 			t.Errorf("%s: signed %q, %v", key, signed.Load(), err)
 		}
@@ -105,7 +106,7 @@ func TestCredentialSources(t *testing.T) {
 	other, _ := mockRoles(t)
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", other+"/task")
 	use(Credentials{InstanceRoleEndpoint: roles})
-	if _, err := s.Capacity(t.Context()); err == nil || !strings.Contains(err.Error(), "not the configured endpoint") {
+	if err := s.Delete(t.Context(), "k"); err == nil || !strings.Contains(err.Error(), "not the configured endpoint") {
 		t.Errorf("a variable that names another service: %v", err)
 	}
 }

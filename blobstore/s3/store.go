@@ -28,14 +28,14 @@ type Store struct {
 	// retries are for calls that no decorator can repeat, and for later requests of a call that makes several.
 	retries retry.Options
 
-	keys             replaceableProvider
-	usage            usage
-	needsMD5         atomic.Bool // the service has rejected the preferred checksum and accepted Content-MD5
-	headBucketDenied atomic.Bool // the policy allows listing only under the prefix
+	keys     replaceableProvider
+	usage    usage
+	enforced atomic.Value // of blobstore.Checksum; see UseChecksum
+	needsMD5 atomic.Bool  // the service has rejected the preferred checksum and accepted Content-MD5
 }
 
 // Open validates the options and reads the files that they name. It sends no request, so a missing bucket is only
-// detected by Capacity or the probe.
+// detected by the first one.
 func Open(o Options) (*Store, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err

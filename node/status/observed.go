@@ -74,6 +74,7 @@ func (o *ObservedState) observe(v *state.View, recorded *gallery.Store) *gallery
 		row.Unserved = "its node is unreachable"
 	}
 	condition, fault := reachable.Judge()
-	row.State, row.Reason, row.Access = condition, fault.Reason, reachable.Access
+	row.State, row.Reason = condition, fault.Reason
+	row.Access = reachable.Access
 	return &row
 }

@@ -59,7 +59,7 @@ var bugs = []bug{
 	{name: "gray: a leader that cannot commit keeps its lease", file: "cluster/consensus/progress.go", pkg: "cluster/consensus", tests: "Yields",
 		right: "if time.Now().Before(p.sitOutUntil) {", wrong: "if false {"},
 	{name: "gray: one bad object counts as a failing store", file: "blobstore/monitor/reads.go", pkg: "blobstore/monitor", tests: "ReadVerdicts",
-		right: "read, failed := m.tryRead(ctx, control)", wrong: "read, failed := m.tryRead(ctx, key+control[:0])"},
+		right: "m.tryRead(ctx, control, noRetries)", wrong: "m.tryRead(ctx, key+control[:0], noRetries)"},
 
 	// Chunks, packs and replication.
 	{name: "frames from a client are not verified", rule: "D3", file: "transfer/intake/frames.go", pkg: "transfer/intake", tests: ".",

@@ -39,7 +39,8 @@ func (s monitoredStore) access() gallery.StoreAccess {
 	if f := verdict.Writes; f != nil {
 		out.Writes = accessFault(f, f.WriteError().Error())
 	} else if space := s.Space.State(); space.AtFloor {
-		out.Writes = gallery.AccessFault{Cause: gallery.CauseNoSpace, Reason: "writes would use its reserve of " + printable.Size(space.Floor)}
+		out.Writes.Cause = gallery.CauseNoSpace
+		out.Writes.Reason = "writes would use its reserve of " + printable.Size(space.Floor)
 	}
 	return out
 }

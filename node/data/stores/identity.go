@@ -143,7 +143,7 @@ func (m *Manager) CheckUnowned(ctx context.Context) error {
 
 func (m *Manager) readOwner(ctx context.Context, c config.Store) (repository.Identity, error) {
 	defer m.dirs.close(c.Name)
-	s, err := m.dial(c, clientOptions{})
+	s, err := m.dial(c, nil)
 	if errors.Is(err, filesystem.ErrNoStore) {
 		return repository.Identity{}, repository.ErrNoIdentity
 	}

@@ -125,7 +125,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	defer watcher.Wait()
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
-	watcher.Go(func() { _ = s.store.Run(watching) }) // ends only with the context
+	watcher.Go(func() { s.store.Space.Run(watching) })
 	watcher.Go(func() { s.store.monitor.Run(watching) })
 	known := m.o.State.View().Store(s.id) != nil
 	if known { // reads must not wait for a leader
@@ -143,7 +143,9 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	m.note(c.Name, nil)
 	m.o.Log.Info("store in service", "store", c.Name, "id", s.id, "kind", c.Kind)
 
-	watcher.Go(func() { m.watch(watching, c, s) })
+	watcher.Go(func() { m.reportHealth(watching, s) })
+	watcher.Go(func() { m.watchSettings(watching, c, s) })
+	watcher.Go(func() { m.renew(watching, c, s) })
 	return m.monitor(ctx, c.Name, s, true)
 }
 

@@ -29,56 +29,41 @@ func (m *Manager) previousProbe(id gallery.StoreID) *probe.Abilities {
 	return &previous
 }
 
-func (m *Manager) monitorOptions() monitor.Options {
-	return monitor.Options{IdentityKey: repository.IdentityKey, ProbeKey: probeKey(m.o.Self, "write"), Metadata: catalog.Prefix}
-}
-
-// admission describes a store of this cluster before it enters service.
-type admission struct {
-	id         gallery.StoreID
-	writes     *monitor.Fault
-	generation *pendingGeneration // nil if the store had the current one
-}
-
-// admit checks that a store belongs to this cluster. A registered store passes even if its writes fail.
-func (m *Manager) admit(ctx context.Context, c config.Store, bare blobstore.Store, cluster *gallery.Cluster) (admission, error) {
+// admit checks that a store belongs to this cluster, and gives it its id and monitor. A registered store passes even if
+// its writes fail.
+func (m *Manager) admit(ctx context.Context, c config.Store, s *store, cluster *gallery.Cluster) error {
+	bare := s.store.bare
 	have, err := repository.ReadIdentity(ctx, withBriefRetries(bare))
 	if err != nil && !errors.Is(err, repository.ErrNoIdentity) {
-		return admission{}, err
+		return err
 	}
-	out := admission{id: gallery.StoreID(have.Store)}
+	s.id = gallery.StoreID(have.Store)
 	ours := have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation <= cluster.Generation
-	if !ours || m.previousProbe(out.id) == nil {
-		out.id, err = m.identify(ctx, c, withBriefRetries(bare), cluster)
-		return out, err
-	}
+	registered := ours && m.previousProbe(s.id) != nil
 
-	checking, stop := context.WithCancelCause(ctx)
+	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	if have.Generation < cluster.Generation {
+	if registered && have.Generation < cluster.Generation {
 		have.Generation = cluster.Generation
-		out.generation = &pendingGeneration{lock: semaphore.NewWeighted(1), write: func(ctx context.Context, s blobstore.Store) error {
-			err := m.raiseGeneration(ctx, c.Name, s, have)
+		bare = &generationFirst{bare, semaphore.NewWeighted(1), func(ctx context.Context, to blobstore.Store) error {
+			err := m.raiseGeneration(ctx, c.Name, to, have)
 			if errors.Is(err, errInUse) {
 				stop(err)
 			}
 			return err
 		}}
 	}
-	out.writes, err = monitor.New(out.generation.guard(bare), m.monitorOptions()).CheckWrites(checking)
-	return out, err
-}
-
-// probeStore tests a store and logs the warnings.
-func (m *Manager) probeStore(ctx context.Context, name string, bare blobstore.Store, a admission) (probe.Abilities, error) {
-	found, err := probe.Probe(ctx, bare, probe.Options{Now: time.Now, Previous: m.previousProbe(a.id), ReadOnly: a.writes != nil})
-	if err != nil {
-		return found, err
+	s.store.monitor = monitor.New(bare, monitor.Options{
+		IdentityKey: repository.IdentityKey,
+		ProbeKey:    probeKey(m.o.Self, "write"),
+		Metadata:    catalog.Prefix,
+		Changed:     s.changed.Poke,
+	})
+	if registered {
+		return s.store.monitor.CheckWrites(ctx)
 	}
-	for _, warning := range found.Warnings {
-		m.o.Log.Warn("check the store's bucket settings", "store", name, "warning", warning)
-	}
-	return found, nil
+	s.id, err = m.identify(ctx, c, withBriefRetries(bare), cluster)
+	return err
 }
 
 // settingsInterval is how often a bucket's settings are read again.
@@ -87,11 +72,17 @@ const settingsInterval = time.Minute
 // watchSettings keeps the warnings about a bucket's settings current. It reports a change once it has seen it twice,
 // since a failed request gives a warning too.
 func (m *Manager) watchSettings(ctx context.Context, c config.Store, s *store) {
+	advisor, ok := s.store.bare.(blobstore.Advisor)
+	if !ok {
+		return
+	}
 	seen := s.abilities.Warnings
 	for pause := settingsInterval; backoff.Sleep(ctx, pause) == nil; {
-		warnings, err := bucketWarnings(ctx, s.store.bare)
+		bounded, cancel := context.WithTimeout(ctx, identityTimeout)
+		warnings := advisor.Warnings(bounded)
+		cancel()
 		pause = settingsInterval
-		if err != nil {
+		if s.store.monitor.Verdict().Suspect { // an outage says nothing about the settings
 			continue
 		}
 		if !slices.Equal(warnings, seen) {
@@ -111,18 +102,4 @@ func (m *Manager) watchSettings(ctx context.Context, c config.Store, s *store) {
 			}
 		}
 	}
-}
-
-// bucketWarnings reads the bucket's settings. It fails during an outage.
-func bucketWarnings(ctx context.Context, bare blobstore.Store) (warnings []string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
-	defer cancel()
-	if advisor, ok := bare.(blobstore.Advisor); ok {
-		warnings = advisor.Warnings(ctx)
-	}
-	if len(warnings) == 0 {
-		return nil, nil
-	}
-	_, err := repository.ReadIdentity(ctx, withBriefRetries(bare))
-	return warnings, err
 }

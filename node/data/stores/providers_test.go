@@ -108,9 +108,7 @@ func TestStrictBucket(t *testing.T) {
 
 	server.TakeRequests()
 	s.store.Space.Check(t.Context())
-	if _, err := bucketWarnings(t.Context(), s.store.bare); err != nil {
-		t.Fatal(err)
-	}
+	s.store.bare.(blobstore.Advisor).Warnings(t.Context())
 	if idle := server.TakeRequests(); slices.Contains(idle, fakes3.ListObjects) || slices.Contains(idle, fakes3.HeadBucket) {
 		t.Errorf("the checks of an idle store request %v", idle)
 	}
