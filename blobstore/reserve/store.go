@@ -43,9 +43,6 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 
 // grow runs a call that writes n bytes, and updates the state from its result.
 func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() error) error {
-	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("%s %s: %w", op, key, err)
-	}
 	useFloor := ctx.Value(floorAccessKey{}) != nil
 	if !useFloor && s.needsPoll(n) {
 		s.Check(ctx)

@@ -58,7 +58,7 @@ type storeLoad struct {
 	lastByte time.Time
 }
 
-// abortReads ends the store's reads after one has failed or stalled, so that they do not each wait for their own timeout.
+// abortReads ends the store's reads after one has stalled, so that they do not each wait for their own timeout.
 func (s *storeLoad) abortReads() {
 	for a := range s.attempts {
 		if a.timeout == stallTimeout {
@@ -191,13 +191,10 @@ func (a *attempt) checkStall() {
 }
 
 // end returns the bytes that the attempt read from its store.
-func (a *attempt) end(storeFailed bool) int64 {
+func (a *attempt) end() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.timer.Stop()
 	delete(a.store.attempts, a)
-	if storeFailed {
-		a.store.abortReads()
-	}
 	return a.bytes
 }

@@ -7,11 +7,9 @@ import (
 	"time"
 
 	"loggia/api/chunks"
-	"loggia/blobstore"
 	"loggia/blobstore/compose"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
 	"loggia/transfer/repository"
 )
@@ -128,9 +126,7 @@ func (s *replicaSet) attempt(ctx context.Context, candidates []candidate, d dema
 		err = read(ctx, local)
 		local.release()
 	}
-	ofStore := errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrForbidden)
-	storeFailed := ctx.Err() == nil && ofStore && !stores.IsIndexError(err)
-	r.countRead(a.row, a.end(storeFailed), 0)
+	r.countRead(a.row, a.end(), 0)
 	if err != nil && !errors.As(err, new(writeError)) && errors.Is(context.Cause(ctx), errStalled) {
 		err = errStalled
 	}
