@@ -80,7 +80,7 @@ func truncateTexts(limit int, texts ...*string) {
 	}
 }
 
-// ComputeHash returns the SHA-256 of all other fields, each written as a netstring (docs/reference/activity-log.md).
+// ComputeHash returns the SHA-256 of all other fields, each written as a netstring (docs/operations/activity-log.md).
 func (e *Event) ComputeHash() digest.Digest {
 	b := make([]byte, 0, 1024)
 	for _, field := range []string{e.Previous.String(), strconv.FormatUint(e.Sequence, 10),

@@ -122,7 +122,7 @@ func TestQuotaAdmitsARebuildThatFits(t *testing.T) {
 
 // documentedIdleDay returns the rows of the manual's table of an idle day's requests, summed by operation.
 func documentedIdleDay(t *testing.T) map[fakes3.Operation]int {
-	page, err := os.ReadFile("../docs/reference/usage.md")
+	page, err := os.ReadFile("../docs/operations/usage-and-cost.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -317,7 +317,7 @@ var (
 		Check:    "catalog",
 		Severity: warning,
 		Meaning:  "A store's catalog is behind the cluster state",
-		Runbook:  "reference/rescue.md#when-a-catalog-is-behind",
+		Runbook:  "operations/rescue.md#when-a-catalog-is-behind",
 		Follows:  []*Kind{StoreDown, StoreFull, StoreReadOnly},
 	})
 	GCStopped = register(Kind{

@@ -21,7 +21,7 @@ import (
 	"loggia/testing/harness/ciissuer"
 )
 
-// The columns of the table in docs/reference/secrets.md.
+// The columns of the table in docs/operations/stolen.md.
 const (
 	principalEnds  = "Principal is disabled or deleted"
 	roleEnds       = "Role is removed"
@@ -32,7 +32,7 @@ const (
 
 // accessTable returns the cells of the manual's table, by row and column.
 func accessTable(t *testing.T) map[string]map[string]string {
-	_, section, _ := strings.Cut(repositoryFile(t, "docs/reference/secrets.md"), "## When access ends\n")
+	_, section, _ := strings.Cut(repositoryFile(t, "docs/operations/stolen.md"), "## When access ends\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var columns []string
 	table := map[string]map[string]string{}

@@ -17,7 +17,7 @@ import (
 )
 
 // leftOutOfBoth lists the fields that neither a bundle nor a catalog carries, by reason. docs/reference/bundles.md and
-// docs/reference/rescue.md tell users the same.
+// docs/operations/rescue.md tell users the same.
 var leftOutOfBoth = map[string]string{
 	"the new cluster assigns them": "Gallery.Ref Gallery.Tenant Gallery.ETag Gallery.Created Gallery.Updated Gallery.CreatedBy " +
 		"Gallery.UpdatedBy Image.Ref Image.ETag Image.Created Image.Updated Image.CreatedBy Image.UpdatedBy ImageVersion.Ref " +

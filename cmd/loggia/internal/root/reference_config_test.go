@@ -15,7 +15,17 @@ import (
 const configPreface = `# Configuration reference
 
 The server reads one YAML file. Flags override environment variables, which override the file. Unknown keys are errors.
-Durations look like 90s, 6h or 30d, and sizes like 512MiB.
+
+## Value formats
+
+| Value | Accepted forms |
+|---|---|
+| Duration | 0, 100ms, 90s, 15m, 12h, 30d, 2w, 1d12h. A day is 24 hours. Only 0 needs no unit. |
+| Size | 4096 (bytes); 10G, 10GB (powers of 1000); 10Gi, 10GiB (powers of 1024). K to P, in either case. |
+| LOGGIA_ADDRESS | https://a:7443, b:7443. The scheme defaults to https and the port to 443. |
+| Configuration, certificate, credential and token files | UTF-8, or UTF-16 with a byte order mark; any line endings |
+
+The configuration file is limited to 1 MiB, and a certificate file to 4 MiB.
 
 ## Keys
 
