@@ -112,7 +112,7 @@ func Open(ctx context.Context, source Source, o Options) (*Disk, error) {
 		return nil, fmt.Errorf("open the cache: %w", err)
 	}
 	err = d.source.Outline(ctx, smallDiskChunks, func(in pull.NodeReader) (err error) {
-		d.outline, err = readOutline(ctx, &nodeStream{in: in}, o.Root, d.leaves.put)
+		d.outline, err = readOutline(ctx, in, o.Root, d.leaves.put)
 		return err
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"loggia/transfer/manifest"
 	"loggia/transfer/pull"
 )
 
@@ -130,19 +131,11 @@ func (d *Disk) fetchLeaves(wanted []span) error {
 	if len(wanted) == 0 { // they were cached
 		return nil
 	}
-	numbers := make([]int64, len(wanted))
+	refs := make([]manifest.SpanRef, len(wanted))
 	for i, s := range wanted {
-		numbers[i] = s.Span
+		refs[i] = s.SpanRef
 	}
-	return d.source.Leaves(d.ctx, numbers, func(in pull.NodeReader) error {
-		nodes := &nodeStream{in: in}
-		for _, s := range wanted {
-			if err := nodes.takeLeaf(d.ctx, s.ID, d.leaves.put); err != nil {
-				return err
-			}
-		}
-		return nodes.end()
-	})
+	return pull.FetchLeaves(d.ctx, d.source, refs, d.leaves.put)
 }
 
 func (d *Disk) hasLeaves(spans []span) bool {

@@ -2,24 +2,17 @@ package lazy
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"sort"
 
-	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/pull"
 )
 
-// Source is a pull.Source that can send parts of a manifest. After a failure it may call read again, with a new stream.
+// Source is a pull.Source that can send parts of a manifest.
 type Source interface {
 	pull.Source
-	// Outline sends the nodes of manifest.Outline, or the whole manifest if that has at most maxChunks chunks.
-	Outline(ctx context.Context, maxChunks int64, read func(pull.NodeReader) error) error
-	// Leaves sends the leaves of the spans, in that order.
-	Leaves(ctx context.Context, spans []int64, read func(pull.NodeReader) error) error
+	pull.PartSource
 }
 
 // smallDiskChunks is the size of the largest manifest that Open reads in full: 4.2 MB, for about 3 GB of data. Reads of
@@ -61,83 +54,13 @@ func (o *outline) holding(r run) []span {
 }
 
 // readOutline verifies a stream that holds an outline or a whole manifest, and passes its leaves to keep.
-func readOutline(ctx context.Context, nodes *nodeStream, root chunk.ID, keep func(chunk.ID, []byte)) (o outline, err error) {
-	if o.root, err = manifest.Open(ctx, nodes, root); err != nil {
-		return o, err
-	}
+func readOutline(ctx context.Context, in pull.NodeReader, root chunk.ID, keep pull.KeepFunc) (outline, error) {
+	read, err := pull.ReadOutline(ctx, in, root, nil, keep)
+	o := outline{root: read.Root}
 	chunks := 0
-	whole := false
-	err = manifest.Refs(ctx, nodes, o.root, func(ref manifest.SpanRef) error {
-		if len(o.spans) == 0 {
-			whole = nodes.continuesWith(ref.ID)
-		}
+	for _, ref := range read.Spans {
 		o.spans = append(o.spans, span{ref, chunks})
 		chunks += int(ref.Count)
-		if !whole {
-			return nil
-		}
-		return nodes.takeLeaf(ctx, ref.ID, keep)
-	})
-	if err != nil {
-		return o, err
 	}
-	return o, nodes.end()
-}
-
-// nodeStream reads tree nodes that arrive in the order in which they are needed.
-type nodeStream struct {
-	in pull.NodeReader
-
-	peeked bool // node and err are the next result
-	node   []byte
-	id     chunk.ID
-	err    error
-}
-
-func (s *nodeStream) peek() {
-	if !s.peeked {
-		s.node, s.err = s.in.Next()
-		s.id = digest.Of(s.node)
-		s.peeked = true
-	}
-}
-
-// continuesWith reports whether the next node has the given id.
-func (s *nodeStream) continuesWith(id chunk.ID) bool {
-	s.peek()
-	return s.err == nil && s.id == id
-}
-
-// Node implements manifest.Getter. It fails unless the next node is the requested one.
-func (s *nodeStream) Node(_ context.Context, id chunk.ID) ([]byte, error) {
-	switch {
-	case s.continuesWith(id):
-		s.peeked = false
-		return s.node, nil
-	case s.err == nil:
-		return nil, fmt.Errorf("%w: %w: %s", pull.ErrVerification, manifest.ErrDamaged, id.Short())
-	case errors.Is(s.err, io.EOF): // a walk would mistake io.EOF for the end of the tree
-		return nil, io.ErrUnexpectedEOF
-	}
-	return nil, s.err
-}
-
-func (s *nodeStream) takeLeaf(ctx context.Context, id chunk.ID, keep func(chunk.ID, []byte)) error {
-	node, err := s.Node(ctx, id)
-	if err == nil {
-		keep(id, node)
-	}
-	return err
-}
-
-// end checks that no node follows. Reading to the end also lets the connection be used again.
-func (s *nodeStream) end() error {
-	s.peek()
-	switch {
-	case s.err == nil:
-		return fmt.Errorf("%w: %w: unexpected node %s", pull.ErrVerification, manifest.ErrDamaged, s.id.Short())
-	case errors.Is(s.err, io.EOF):
-		return nil
-	}
-	return s.err
+	return o, err
 }

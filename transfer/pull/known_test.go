@@ -8,20 +8,27 @@ import (
 
 	"loggia/diskformat"
 	"loggia/transfer/chunk"
+	"loggia/transfer/intake"
 	"loggia/transfer/known"
 )
 
 // remembered pulls a disk and returns its cached manifest.
 func remembered(t *testing.T, g *rig) *known.Manifest {
 	t.Helper()
-	nodes, dir := known.NewRecorder(), known.Folder(t.TempDir())
+	nodes := known.NewRecorder()
 	o := g.options()
 	o.Nodes = nodes.Put
 	if _, err := Run(t.Context(), newNode(g.g, g.d), o); err != nil {
 		t.Fatal(err)
 	}
-	s := diskformat.Stamp{Size: g.d.Size}
-	if err := nodes.Keep(t.Context(), dir, s, g.d.Root); err != nil {
+	return cached(t, nodes, g.d)
+}
+
+// cached saves and opens a recorded manifest, which must be complete.
+func cached(t *testing.T, nodes *known.Recorder, d intake.Result) *known.Manifest {
+	t.Helper()
+	dir, s := known.Folder(t.TempDir()), diskformat.Stamp{Size: d.Size}
+	if err := nodes.Keep(t.Context(), dir, s, d.Root); err != nil {
 		t.Fatal(err)
 	}
 	m, err := dir.Open(s)

@@ -4,14 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/diskformat"
-	"loggia/internal/digest"
-	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 )
 
@@ -73,43 +69,12 @@ func (p *puller) readLeaves(ctx context.Context, nodes manifest.Getter, spans ch
 	if err != nil {
 		return err
 	}
-	if s, ok := nodes.(streamed); ok {
-		if err := s.end(); err != nil {
+	if t, ok := nodes.(tree); ok {
+		if err := t.end(); err != nil {
 			return err
 		}
 	}
 	return p.out.hole(next, p.root.Length-next)
-}
-
-// streamed adapts a NodeReader to manifest.Getter. That works because a walk requests the nodes in the order in which
-// manifest.Nodes sends them, and verifies each digest.
-type streamed struct {
-	NodeReader
-	onNode manifest.PutFunc // may be nil
-	bytes  *atomic.Int64
-}
-
-func (p *puller) streamed(r NodeReader) streamed { return streamed{r, p.o.Nodes, &p.manifest} }
-
-func (s streamed) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
-	b, err := s.Next()
-	s.bytes.Add(int64(len(b)))
-	switch {
-	case errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("%w: the manifest is truncated", ErrVerification)
-	case err == nil && s.onNode != nil && digest.Of(b) == id: // a wrong node is not passed on, and the walk rejects it
-		err = s.onNode(ctx, id, b)
-	}
-	return b, err
-}
-
-// end returns an error if the stream has nodes beyond the manifest. Stream errors are ignored, because everything
-// needed has arrived.
-func (s streamed) end() error {
-	if _, err := s.Next(); err == nil {
-		return fmt.Errorf("%w: extra nodes after the end of the manifest", ErrVerification)
-	}
-	return nil
 }
 
 // errInPlace is returned for a block device, which is written in place and therefore only as a raw disk.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"loggia/diskformat"
 	"loggia/internal/budget"
@@ -84,7 +83,8 @@ type Options struct {
 	// reads Out, close it here: Windows cannot replace an open file. A pull that fails may not call it.
 	SeedDone func()
 	// Known, if set, lists the chunks of Seed, which saves reading and chunking all of it. Chunks found this way are
-	// still verified. If Known fails, it is ignored and Seed is chunked.
+	// still verified. If Known fails, it is ignored and Seed is chunked. If it is also a manifest.Getter, a PartSource
+	// sends only the leaves of the manifest that Known lacks.
 	Known KnownChunks
 	// Direct, if set, is tried before the Source for every chunk to fetch.
 	Direct Direct
@@ -200,14 +200,6 @@ func (p *puller) join(ctx context.Context, floor int, perRequest int64) (err err
 // requests than a low-latency one.
 func (p *puller) widened() bool { return p.window != nil && p.window.Size() > p.o.InFlight }
 
-// tree requests the manifest, which gives the first measurement of the link.
-func (p *puller) tree(ctx context.Context) (NodeReader, error) {
-	began := time.Now()
-	nodes, err := p.src.Tree(ctx)
-	p.link.RecordLatency(time.Since(began))
-	return nodes, err
-}
-
 func (p *puller) progress() Progress {
 	out := Progress{
 		Total:   p.root.Data,
@@ -238,14 +230,11 @@ func (p *puller) run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx) // fill also cancels it
 	defer cancel()                         // aborts the manifest stream
 
-	stream, err := p.tree(ctx)
+	stream, err := p.openTree(ctx)
 	if err != nil {
-		return fmt.Errorf("read manifest: %w", err)
+		return err
 	}
 	defer stream.Close()
-	if p.root, err = manifest.Open(ctx, p.streamed(stream), p.o.Root); err != nil {
-		return classify(err)
-	}
 
 	layout, err := p.layout()
 	if err != nil {
@@ -284,7 +273,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 }
 
 // fill writes the disk's contents to the output. stream must be positioned after the manifest's root, and cancel aborts it.
-func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (err error) {
+func (p *puller) fill(ctx context.Context, cancel func(), stream tree) (err error) {
 	p.done = idset.New(p.o.TempDir, idsInMemory)
 	defer p.done.Close()
 	if err := p.loadKnown(ctx); err != nil {
@@ -301,10 +290,10 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 	}
 
 	if p.o.Seed == nil || p.seed != nil {
-		return p.pipeline(ctx, cancel, p.streamed(stream))
+		return p.pipeline(ctx, cancel, stream)
 	}
 
-	kept, err := newSpool(p.o.TempDir, p.streamed(stream))
+	kept, err := newSpool(p.o.TempDir, stream)
 	if err != nil {
 		return err
 	}

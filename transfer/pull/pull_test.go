@@ -13,7 +13,6 @@ import (
 	"loggia/internal/inflight"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
-	"loggia/transfer/manifest"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -284,17 +283,14 @@ func (g *rig) device(b []byte, change func(*Options)) Progress {
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	tree, err := newNode(g.g, g.d).Tree(g.t.Context())
-	if err != nil {
-		g.t.Fatal(err)
-	}
 	p := &puller{src: newNode(g.g, g.d), o: g.options(), out: out}
 	p.o.InFlight, p.o.Workers = 2, 2
 	change(&p.o)
 	if err := p.join(g.t.Context(), inflight.Usual, requestMemory); err != nil {
 		g.t.Fatal(err)
 	}
-	if p.root, err = manifest.Open(g.t.Context(), p.streamed(tree), g.d.Root); err != nil {
+	tree, err := p.openTree(g.t.Context())
+	if err != nil {
 		g.t.Fatal(err)
 	}
 	if err := errors.Join(p.fill(g.t.Context(), func() {}, tree), out.close(true)); err != nil {

@@ -17,7 +17,7 @@ import (
 // The second reads replay, and may run at the same time. The root is not stored, so walks must start below it.
 type spool struct {
 	file   *os.File
-	stream streamed
+	stream tree
 	record []byte        // a node after its length
 	size   atomic.Int64  // bytes of complete records in the file
 	grown  chan struct{} // signals a change of size
@@ -25,7 +25,7 @@ type spool struct {
 
 const lengthBytes = 4
 
-func newSpool(dir string, stream streamed) (*spool, error) {
+func newSpool(dir string, stream tree) (*spool, error) {
 	f, err := hostfs.CreateUnlinked(dir, ".manifest-")
 	if err != nil {
 		return nil, fmt.Errorf("cache manifest: %w", err)

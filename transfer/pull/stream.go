@@ -62,16 +62,13 @@ func (p *puller) stream(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
-	tree, err := p.tree(ctx)
+	tree, err := p.openTree(ctx)
 	if err != nil {
-		return fmt.Errorf("read manifest: %w", err)
+		return err
 	}
 	closeTree := sync.OnceValue(tree.Close)
 	defer closeTree()
-	if p.root, err = manifest.Open(ctx, p.streamed(tree), p.o.Root); err != nil {
-		return err
-	}
-	nodes, err := newSpool(p.o.TempDir, p.streamed(tree))
+	nodes, err := newSpool(p.o.TempDir, tree)
 	if err != nil {
 		return err
 	}
