@@ -10,8 +10,7 @@ import (
 
 // The repository has the real runner with three sections. Each runs the script of its name in bin, if there is one.
 const qualifyRepository = `
-git init -q; mkdir -p bin docs/reference; echo /bin >.gitignore; rm -f .ci/results.tsv
-printf 'before\n<!-- make qualify -->\n<!-- end of results -->\nafter\n' >docs/reference/tested-with.md
+git init -q; mkdir -p bin; echo /bin >.gitignore; rm -f .ci/results.tsv
 runner() {
 	echo '#!/usr/bin/env bash
 . .ci/sections.sh; names=('"$2"'); choose "$@"
@@ -32,22 +31,22 @@ func TestQualifyRunsWhatIsMissing(t *testing.T) {
 		code                         int
 		shows                        string
 	}{
-		{"no time", qualifyRepository + commit, "0", "", 1, "| **not run** |  | `test`, `fuzz`, `dotnet` |"},
+		{"no time", qualifyRepository + commit, "0", "", 1, "test\tnot run\nfuzz\tnot run\ndotnet\tnot run"},
 		{"a failure", "echo false >bin/fuzz", "5", "test fuzz dotnet", 1, "fuzz\tfailed"},
 		{"a skipped test", "echo 'echo --- SKIP: TestA' >bin/fuzz" + commit, "5", "fuzz", 1, "A test was skipped."},
-		{"a pass", "echo 'echo covered: 7 seeds' >bin/fuzz", "5", "fuzz", 0, "`fuzz` (7 seeds)"},
-		{"committed results", commit, "5", "", 0, "<!-- end of results -->\nafter"},
+		{"a pass", "echo 'echo covered: 7 seeds' >bin/fuzz", "5", "fuzz", 0, "\t7 seeds"},
+		{"committed results", commit, "5", "", 0, "passed 3 of 3"},
 		{"a document", "echo x >README.md" + commit, "5", "test", 0, "passed 3 of 3"},
 		{"uncommitted code", "echo x >a.go", "5 test", "", 2, "a.go"},
-		{"new code", commit, "5 fuzz", "fuzz", 1, "**earlier code**"},
+		{"new code", commit, "5 fuzz", "fuzz", 1, "test: passed on earlier code"},
 		{"a section that does not fit", `sed -i -E 's/^(test\tpassed\t)[0-9]+/\1900/' .ci/results.tsv`, "5", "dotnet", 1, "last took 900 s"},
-		{"another machine", "echo 'echo cannot run here: no NuGet' >bin/dotnet", "20 test dotnet", "test dotnet", 3, "(no NuGet)"},
+		{"another machine", "echo 'echo cannot run here: no NuGet' >bin/dotnet", "20 test dotnet", "test dotnet", 3, "\tno NuGet"},
 		{"an unknown section", "", "5 tset", "", 2, "choose from"},
 		{"an interrupted section", afterDeadline + "; echo false >bin/fuzz", "5 fuzz", "fuzz", 1, "fuzz\tpassed"},
 		{"a failure before the deadline", "echo 'echo --- FAIL: TestA; false' >bin/fuzz", "5 fuzz", "fuzz", 1, "fuzz\tfailed"},
 	} {
 		cmd := exec.Command("bash", "-c", step.before+"\n: >bin/ran; .ci/qualify "+step.arguments+
-			"; code=$?; cat .ci/results.tsv docs/reference/tested-with.md; echo ran: $(<bin/ran).; exit $code")
+			"; code=$?; cat .ci/results.tsv; echo ran: $(<bin/ran).; exit $code")
 		cmd.Dir = dir
 		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir}
 		out, err := cmd.CombinedOutput()

@@ -3,8 +3,6 @@ package main
 import (
 	"go/parser"
 	"go/token"
-	"os"
-	"strings"
 	"testing"
 )
 
@@ -55,20 +53,5 @@ func TestUnbiasedRunNamesTheSeed(t *testing.T) {
 		if got, err := failedSeed(out); got != want || (err != nil) != (want == "") {
 			t.Errorf("%q: got %q, %v, want %q", out, got, err, want)
 		}
-	}
-}
-
-func TestManualSaysOfEachBugWhetherTheSimulationFindsIt(t *testing.T) {
-	page, err := os.ReadFile("../../docs/development/mutations.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, b := range bugs {
-		if !strings.Contains(string(page), "\n| "+b.name+" | ") {
-			t.Errorf("%q has no row; make test-mutation ARGS='-unbiased -only NAME' prints it", b.name)
-		}
-	}
-	if rows := strings.Count(string(page), "\n| ") - 1; rows != len(bugs) {
-		t.Errorf("%d rows for %d bugs", rows, len(bugs))
 	}
 }

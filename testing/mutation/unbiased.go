@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// reportUnbiased prints a row of the table in docs/development/mutations.md for each bug. It runs the simulation as
+// reportUnbiased prints the test and the seed that find each bug. It runs the simulation as
 // make simulate does, without favoring the operations that reach the bug. A bug that is not found is no error.
 func reportUnbiased(ctx context.Context, selected []bug, seeds int) error {
 	// The empty values override a bias in the caller's environment.
