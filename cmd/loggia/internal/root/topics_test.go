@@ -30,9 +30,9 @@ func topicsReference(t *testing.T) string {
 	return b.String()
 }
 
-// headingsOf lists the sections of a page, unless it only lists commands or routes.
+// headingsOf lists the sections of a page, unless it only lists commands.
 func headingsOf(t *testing.T, page string) (lines string) {
-	if page == "reference/cli.md" || page == "reference/routes.md" {
+	if page == "reference/cli.md" {
 		return ""
 	}
 	text, err := os.ReadFile(filepath.Join(moduleRoot, "docs", page))

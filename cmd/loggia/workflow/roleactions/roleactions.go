@@ -36,7 +36,7 @@ func CheckException(pattern string) error {
 	case !strings.Contains(provider, ".") && !strings.HasPrefix(provider, "*"):
 		return errors.New("has no provider, so it would exclude nothing; start it with one, such as Microsoft.Compute/")
 	case ownPattern.MatchString(pattern):
-		return errors.New("matches no action, so it would exclude nothing; see the actions in docs/reference/routes.md")
+		return errors.New("matches no action, so it would exclude nothing; see docs/reference/actions.md")
 	}
 	return nil
 }
