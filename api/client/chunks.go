@@ -27,6 +27,17 @@ func (c *Client) Chunks(ctx context.Context, v v1.Version, fn func(chunk.Ref) er
 	return nil
 }
 
+// Manifest fetches the outline of a disk's manifest. The result fetches the leaves that are read. Neither counts as a download.
+func (c *Client) Manifest(ctx context.Context, v v1.Version, d v1.Disk) (*pull.RemoteTree, error) {
+	root, err := digest.Parse(d.Root)
+	if err != nil {
+		return nil, err
+	}
+	disk := c.Disk(v.Gallery, v.Image, v.Name, d.LUN)
+	disk.uncounted = true
+	return pull.OpenRemoteTree(ctx, disk, root, nil)
+}
+
 func (d *Disk) chunks(ctx context.Context, id digest.Digest, fn func(chunk.Ref) error) error {
 	d.uncounted = true
 	stream, err := d.Tree(ctx)

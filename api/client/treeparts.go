@@ -17,7 +17,7 @@ import (
 
 // Outline implements lazy.Source. It counts as the start of a download.
 func (d *Disk) Outline(ctx context.Context, maxChunks int64, read func(pull.NodeReader) error) error {
-	return d.readTreePart(ctx, url.Values{v1.OutlineAboveParam: {strconv.FormatInt(maxChunks, 10)}}, true, read)
+	return d.readTreePart(ctx, url.Values{v1.OutlineAboveParam: {strconv.FormatInt(maxChunks, 10)}}, !d.uncounted, read)
 }
 
 // Leaves implements lazy.Source, for at most v1.MaxTreeSpans spans.

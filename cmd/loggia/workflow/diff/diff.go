@@ -13,8 +13,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/transfer/chunk"
-	"loggia/transfer/idset"
+	"loggia/transfer/pull"
 )
 
 // Report lists what differs between two versions.
@@ -49,9 +48,9 @@ type Bytes struct {
 	Shared  int64 `json:"shared"`  // the rest of the second disk
 }
 
-// Manifests lists the chunks of a version's disks. *client.Client implements it.
+// Manifests opens the manifest of a version's disk. *client.Client implements it.
 type Manifests interface {
-	Chunks(ctx context.Context, v v1.Version, fn func(chunk.Ref) error) error
+	Manifest(ctx context.Context, v v1.Version, d v1.Disk) (*pull.RemoteTree, error)
 }
 
 // Compare compares two versions. It reads the manifests of changed disks, and no data.
@@ -80,7 +79,7 @@ func Compare(ctx context.Context, m Manifests, from, to v1.Version) (Report, err
 			d.Bytes = &Bytes{Shared: b.Data}
 		default:
 			d.Change = "changed"
-			bytes, err := compareChunks(ctx, m, withDisk(from, a), withDisk(to, b))
+			bytes, err := compareBytes(ctx, m, from, to, a, b)
 			switch {
 			case err == nil:
 				d.Bytes = &bytes
@@ -101,40 +100,6 @@ func diskAt(v v1.Version, lun int) (v1.Disk, bool) {
 		return v.Disks[i], true
 	}
 	return v1.Disk{}, false
-}
-
-func withDisk(v v1.Version, d v1.Disk) v1.Version {
-	v.Disks = []v1.Disk{d}
-	return v
-}
-
-func compareChunks(ctx context.Context, m Manifests, from, to v1.Version) (b Bytes, err error) {
-	before, after := idset.New("", 0), idset.New("", 0)
-	defer before.Close()
-	defer after.Close()
-	if err := m.Chunks(ctx, from, func(ref chunk.Ref) error { return before.Add(ref.ID, 0) }); err != nil {
-		return b, err
-	}
-	err = m.Chunks(ctx, to, func(ref chunk.Ref) error {
-		_, shared, err := before.Get(ref.ID)
-		if shared {
-			b.Shared += int64(ref.Length)
-			return after.Add(ref.ID, 0)
-		}
-		b.Added += int64(ref.Length)
-		return err
-	})
-	if err != nil {
-		return b, err
-	}
-	err = m.Chunks(ctx, from, func(ref chunk.Ref) error {
-		_, shared, err := after.Get(ref.ID)
-		if !shared {
-			b.Removed += int64(ref.Length)
-		}
-		return err
-	})
-	return b, err
 }
 
 func changedSettings(from, to v1.Version) []Setting {
