@@ -125,7 +125,7 @@ func (b *bench) judge() {
 // ofRelease judges a job by the repetitions in which both binaries ran. Those of -earlier may lack the release.
 func (b *bench) ofRelease(job, what string, number func(result) float64, factor float64, q measure.Quantity) {
 	var mine, old []float64
-	for _, m := range b.of(job, loggia) {
+	for _, m := range b.of(job, b.comparedRow()) {
 		for _, o := range b.of(job, release) {
 			if m.Rep == o.Rep {
 				mine = append(mine, number(m))

@@ -73,3 +73,16 @@ func TestGrown(t *testing.T) {
 		t.Errorf("got %v and %v, want 10 and 20", first, later)
 	}
 }
+
+func TestBothBuildsAreComparedWithoutOtherTools(t *testing.T) {
+	b := bench{Loggia: "new", baseline: "old", Tools: map[string]string{loggia: ""}, tools: []tool{{Name: loggia}, {Name: "mc"}},
+		Results: []result{{Tool: loggia, Stored: 20}, {Tool: loggiaAlone, Stored: 11}, {Tool: release, Stored: 10}}}
+	own, old := solo{loggiaAlone, "new"}, solo{release, "old"}
+	if first, second := b.solos(0), b.solos(1); !slices.Equal(first, []solo{own, old}) || !slices.Equal(second, []solo{old, own}) {
+		t.Errorf("the repetitions run %v and %v", first, second)
+	}
+	b.ofRelease("", "size", func(r result) float64 { return float64(r.Stored) }, measure.Repeated, measure.Megabytes)
+	if got := b.All[0].Got; got != 1.1 {
+		t.Errorf("the ratio to the release is %v, want 1.1", got)
+	}
+}

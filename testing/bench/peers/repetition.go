@@ -55,37 +55,57 @@ func (b *bench) add(file string) (done int, err error) {
 	return done, nil
 }
 
-// pairedRepetition runs one repetition and, with -baseline, the same jobs on a separate cluster of that binary. The two
-// take turns to go first, because the order alone changes times by up to a fifth.
-func (b *bench) pairedRepetition(ctx context.Context, rep int) error {
-	if b.baseline == "" {
-		return b.repetition(ctx, rep)
+// solo is a binary that runs the jobs on a cluster of its own, without other tools between them.
+type solo struct{ row, binary string }
+
+// solos returns the two sides of the comparison with the release, in the order of a repetition. They alternate, because
+// the order alone changes times by up to 20%.
+func (b *bench) solos(rep int) []solo {
+	if b.baseline == "" || !b.selected(loggia) {
+		return nil
 	}
-	first, second := b.repetition, b.baselineRepetition
-	if rep%2 == 1 {
-		first, second = second, first
-	}
-	if err := first(ctx, rep); err != nil {
-		return err
-	}
-	return second(ctx, rep)
+	return measure.InTurn(rep, solo{b.comparedRow(), b.Loggia}, solo{release, b.baseline})
 }
 
-func (b *bench) baselineRepetition(ctx context.Context, rep int) error {
-	defer fmt.Println("end of the baseline")
-	fmt.Println("baseline:", b.baseline)
-	old := *b
-	old.Loggia = b.baseline
-	old.Results = nil
-	old.Failures = nil
-	old.tools = slices.DeleteFunc(slices.Clone(b.tools), func(t tool) bool { return t.Name != loggia })
-	err := old.repetition(ctx, rep)
-	for _, r := range old.Results {
-		r.Tool = release
+// comparedRow names this build's results that are compared with the release. Running between other tools can double a
+// job's time, so with those it runs once more.
+func (b *bench) comparedRow() string {
+	if len(b.tools) > 1 {
+		return loggiaAlone
+	}
+	return loggia
+}
+
+// pairedRepetition runs one repetition of all tools and, with -baseline, one of each binary by itself.
+func (b *bench) pairedRepetition(ctx context.Context, rep int) error {
+	solos := b.solos(rep)
+	if len(solos) == 0 || len(b.tools) > 1 {
+		if err := b.repetition(ctx, rep); err != nil {
+			return err
+		}
+	}
+	for _, s := range solos {
+		if err := b.soloRepetition(ctx, rep, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bench) soloRepetition(ctx context.Context, rep int, s solo) error {
+	fmt.Printf("%s: %s\n", s.row, s.binary)
+	alone := *b
+	alone.Loggia = s.binary
+	alone.Results = nil
+	alone.Failures = nil
+	alone.tools = slices.DeleteFunc(slices.Clone(b.tools), func(t tool) bool { return t.Name != loggia })
+	err := alone.repetition(ctx, rep)
+	for _, r := range alone.Results {
+		r.Tool = s.row
 		b.Results = append(b.Results, r)
 	}
-	for _, failure := range old.Failures {
-		b.Failures = append(b.Failures, "baseline: "+failure)
+	for _, failure := range alone.Failures {
+		b.Failures = append(b.Failures, s.row+": "+failure)
 	}
 	return err
 }

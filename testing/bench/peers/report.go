@@ -59,7 +59,7 @@ func (b *bench) table(j job) error {
 	var rows []row
 	best := ""
 	bestWall := math.Inf(1)
-	for _, t := range append(slices.Clone(b.tools), tool{Name: release}) {
+	for _, t := range append(slices.Clone(b.tools), tool{Name: loggiaAlone}, tool{Name: release}) {
 		all := b.of(j.Name, t.Name)
 		if len(all) == 0 {
 			continue

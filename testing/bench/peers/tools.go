@@ -4,12 +4,13 @@ package main
 const (
 	loggia       = "loggia"
 	release      = "loggia-release" // the binary given by -baseline
+	loggiaAlone  = "loggia-alone"   // this build, run as the release is
 	loggiaNoSync = "loggia-no-sync" // pulls without fsync, as the other tools do
 	synced       = "zstd-pipe-sync" // the zstd pipe followed by fsync, as Loggia does
 )
 
 func isPeer(name string) bool {
-	return name != loggia && name != release && name != loggiaNoSync && name != synced
+	return name != loggia && name != release && name != loggiaAlone && name != loggiaNoSync && name != synced
 }
 
 // tool is one row of the table: a name, the required programs, and a script for each step.
