@@ -12,6 +12,7 @@ links       transfers over long and slow links, compared with s5cmd
 formats     xz, qcow2 and VMDK files, compared with qemu-img, xz and curl
 delta       bytes, time and memory of delta compression
 shapes      deltas of one update on ext4, XFS, NTFS, btrfs, EROFS and squashfs, compared with rsync and zstd
+updates     bytes and CPU time of an update on each path, compared with rsync and casync
 feeds       downloads from a feed, compared with docker-registry
 crowd       1,000 slow readers, the disk cache and 10 stores, compared with nginx
 fleet       1,000 simulated agents on three nodes, and the deltas for 20 real ones
@@ -87,6 +88,12 @@ shapes)
   scripts/shapes.sh "$LOGGIA_IMAGES/shapes"
   name=delta
   compare "${paths[@]}" -rows shapes,uploads "$@"
+  ;;
+updates)
+  scripts/setup.sh demo updates
+  [[ $* != *-s3* ]] || "$GO" run ./scripts/s3install
+  [[ $* == *-updates* && $* != *debian* ]] || scripts/images.sh - v1 v2b
+  run "${paths[@]}" "$@"
   ;;
 feeds)
   scripts/setup.sh demo test

@@ -2,9 +2,9 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# "all" does not include "boot", "emulated", "hosts", "keycloak", "kubernetes", "mounts", "shapes", "systemd" or "peers", the tools that the benchmarks compare against.
+# "all" does not include "boot", "emulated", "hosts", "keycloak", "kubernetes", "mounts", "shapes", "systemd", "updates" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|wan|peers|boot|emulated|hosts|keycloak|kubernetes|mounts|shapes|systemd|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|wan|peers|boot|emulated|hosts|keycloak|kubernetes|mounts|shapes|systemd|updates|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -114,6 +114,9 @@ mounts curl curl
 peers restic restic
 peers /usr/bin/aws awscli
 peers casync casync
+updates casync casync
+updates rsync rsync
+updates nbdcopy libnbd-bin
 wan tc iproute2
 wan nsenter util-linux
 wan nft nftables
@@ -169,7 +172,7 @@ fi
 
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != emulated && $task != hosts && $task != keycloak && $task != kubernetes && $task != mounts && $task != shapes && $task != systemd || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != emulated && $task != hosts && $task != keycloak && $task != kubernetes && $task != mounts && $task != shapes && $task != systemd && $task != updates || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0
