@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -27,13 +28,33 @@ func Page() string {
 		"A write also preserves fields newer than its api-version.\n")
 	b.WriteString(conventions)
 	for _, k := range pageOrder {
-		fmt.Fprintf(&b, "\n### %s\n\n| field | since | access | support |\n|---|---|---|---|\n", k)
-		lines(&b, kinds[k], "")
+		fmt.Fprintf(&b, "\n### %s\n\n| fields | since | access | support |\n|---|---|---|---|\n", k)
+		var table fieldTable
+		table.add(kinds[k], "")
+		for _, row := range table {
+			fmt.Fprintf(&b, "| `%s` | %s |\n", strings.Join(row.names, "`, `"), row.rules)
+		}
 	}
 	return b.String()
 }
 
-func lines(b *strings.Builder, fields []field, before string) {
+// A fieldRow holds the fields that have the same rules.
+type fieldRow struct {
+	names []string
+	rules string
+}
+
+type fieldTable []fieldRow
+
+func (t *fieldTable) put(name, rules string) {
+	if i := slices.IndexFunc(*t, func(row fieldRow) bool { return row.rules == rules }); i >= 0 {
+		(*t)[i].names = append((*t)[i].names, name)
+		return
+	}
+	*t = append(*t, fieldRow{[]string{name}, rules})
+}
+
+func (t *fieldTable) add(fields []field, before string) {
 	for i := range fields {
 		f := &fields[i]
 		words := modeWords[f.mode]
@@ -52,12 +73,12 @@ func lines(b *strings.Builder, fields []field, before string) {
 			name += " (or " + f.alias + ")"
 		}
 		if f.shape == object && f.note == "" {
-			lines(b, f.of, name+".")
+			t.add(f.of, name+".")
 			continue
 		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", name, f.since, words, here)
+		t.put(name, fmt.Sprintf("%s | %s | %s", f.since, words, here))
 		if f.shape == list && f.note == "" {
-			lines(b, f.of, name+"[].")
+			t.add(f.of, name+"[].")
 		}
 	}
 }
