@@ -13,7 +13,10 @@ import (
 const chartPath = "docs/figures/performance.svg"
 
 // pages hold blocks that the template of the same name in blocks.tmpl fills.
-var pages = []string{"README.md", "docs/reference/performance.md", "docs/operations/sizing.md", "docs/development/benchmarks.md"}
+var pages = []string{
+	"README.md", "docs/reference/performance.md", "docs/operations/sizing.md", "docs/development/benchmarks.md",
+	"testing/bench/LARGE.md",
+}
 
 //go:embed blocks.tmpl
 var blockTemplates string
