@@ -81,7 +81,7 @@ func Attempt(ctx context.Context, operation, id string, write bool) {
 func DryRun(ctx context.Context) { updateTrail(ctx, func(t *trail) { t.attempt.Category = "" }) }
 
 // Subject names what a request is about, if the scope of its permission check does not. The name becomes the note of the
-// event if the request fails before it proposes a command.
+// event if the request proposes no command.
 func Subject(ctx context.Context, name string) { updateTrail(ctx, func(t *trail) { t.subject = name }) }
 
 // Download marks a request that returns the contents of a resource. Call it before the response starts.

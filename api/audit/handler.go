@@ -94,8 +94,9 @@ func (t *trail) outcome(status int, code string) gallery.Event {
 		return gallery.Event{}
 	case status < http.StatusBadRequest:
 		event.Status = gallery.EventSucceeded
+		event.Note = cmp.Or(event.Note, t.subject)
 		if event.Method == http.MethodDelete {
-			event.Note = "nothing to delete"
+			event.Note = strings.TrimPrefix(t.subject+"; nothing to delete", "; ")
 		}
 		return event
 	case t.denied.Operation != "" && (status == http.StatusForbidden || status == http.StatusNotFound):

@@ -180,9 +180,12 @@ func noteAttempt(rule *Rule, names Names, r *http.Request) {
 // subjectOf lists the names in a request's path that a scope does not contain, such as "host berlin". It leaves out the ids
 // of tokens and secrets, in whose place a user may have pasted the secret itself.
 func subjectOf(r *http.Request, scope string) string {
+	if region, store := r.PathValue("region"), r.PathValue("name"); region != "" && store != "" {
+		return "store " + region + "/" + store
+	}
 	var names []string
-	for _, kind := range []string{"host", "channel", "feed", "region", "principal", "issuer"} {
-		if name := r.PathValue(kind); name != "" && !strings.HasSuffix(scope, "/"+name) {
+	for _, kind := range []string{"host", "channel", "feed", "region", "principal", "group", "issuer"} {
+		if name := r.PathValue(kind); name != "" && !strings.Contains(scope+"/", "/"+name+"/") {
 			names = append(names, kind+" "+name)
 		}
 	}

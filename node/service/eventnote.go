@@ -19,7 +19,7 @@ import (
 // before the command. Names are quoted, and the id follows a name that need not be unique. The note has no secrets, and is
 // empty for a command that needs none.
 func eventNote(v *state.View, c command.Command) string {
-	return cmp.Or(identityNote(v, c), accessNote(v, c), hostNote(v, c), clusterNote(v, c))
+	return cmp.Or(identityNote(v, c), accessNote(v, c), hostNote(v, c), clusterNote(v, c), settingNote(v, c))
 }
 
 func identityNote(v *state.View, c command.Command) string {
@@ -158,6 +158,10 @@ func hostNote(v *state.View, c command.Command) string {
 		if t := v.HostJoinToken(c.Token); t != nil && t.Subscription == c.Ref.Subscription {
 			return "create: " + hostChanges(&gallery.Host{}, t.Host(c.Ref.Name, c.ID, c.Credential))
 		}
+	case *command.HostJoinTokenDelete:
+		if t := v.HostJoinToken(c.ID); t != nil && t.Subscription == c.Subscription {
+			return fmt.Sprint("scope ", t.Scope)
+		}
 	}
 	return ""
 }
@@ -205,6 +209,10 @@ func clusterNote(v *state.View, c command.Command) string {
 		return describeNode(&c.Node)
 	case *command.NodeUpdate:
 		return joinDetails(describeNode(&c.Node), "seat "+string(c.Node.Seat))
+	case *command.JoinTokenDelete:
+		if row := v.JoinToken(c.ID); row != nil {
+			return "region " + string(row.Region)
+		}
 	case *command.NodeRemove:
 		return describeNode(v.Node(c.ID))
 	case *command.StoreDrain:
@@ -221,6 +229,23 @@ func clusterNote(v *state.View, c command.Command) string {
 		return either(c.Off, "off", "on")
 	case *command.RepositoryAsk:
 		return joinDetails(either(c.DryRun, "dry run", ""), describeStoreByID(v, c.Store))
+	}
+	return ""
+}
+
+// settingNote describes changes of locks, mirrors, encryption sets and exports.
+func settingNote(v *state.View, c command.Command) string {
+	switch c := c.(type) {
+	case *command.LockDelete:
+		if row := v.Lock(c.Scope, c.Name); row != nil {
+			return string(row.Level)
+		}
+	case *command.MirrorPut:
+		return either(v.Mirror(c.Mirror.Image) == nil, "create", "edit")
+	case *command.EncryptionSetPut:
+		return either(v.EncryptionSet(c.Set.Ref) == nil, "create", "edit")
+	case *command.DiagnosticPut:
+		return putNote(v.DiagnosticSetting(c.Setting.Scope, c.Setting.Name), "destination", c.Setting.Destination)
 	}
 	return ""
 }

@@ -39,9 +39,11 @@ func TestEventNotes(t *testing.T) {
 		`principal "alice@example.org" joins principal ` + stranger:          &command.PrincipalSetMember{ID: alice, Group: stranger, Member: true},
 		string(role) + `group "staff" (` + staff + "), scope g/i/stable":     assign(staff, v.Image(controllertest.Image).Scope()+"/channels/stable"),
 		string(role) + "principal " + stranger + ", scope /":                 assign(stranger, "/"),
-		"rate 10 MiB/s":       &command.LimitPut{Limit: gallery.Limit{Key: gallery.LimitKey{From: "a"}, Rate: 10 << 20}},
-		"store a/main, drain": &command.StoreDrain{ID: controllertest.Store(1)},
-		"":                    &command.ChannelDelete{},
+		`create: destination "siem"`:                                         &command.DiagnosticPut{Setting: gallery.DiagnosticSetting{Scope: "/", Name: "a", Destination: "siem"}},
+		"create":                                                             &command.MirrorPut{Mirror: gallery.Mirror{Image: controllertest.Image}},
+		"rate 10 MiB/s":                                                      &command.LimitPut{Limit: gallery.Limit{Key: gallery.LimitKey{From: "a"}, Rate: 10 << 20}},
+		"store a/main, drain":                                                &command.StoreDrain{ID: controllertest.Store(1)},
+		"":                                                                   &command.ChannelDelete{},
 	} {
 		if got := eventNote(v, change); got != want {
 			t.Errorf("%s: got %q, want %q", change.Kind(), got, want)

@@ -21,7 +21,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/workflow/dev"
@@ -66,6 +65,7 @@ func TestEveryWriteTwiceAndBesideARival(t *testing.T) {
 			t.Errorf("loggia %s: %v", c.value("run"), err)
 		}
 	}
+	w.checkActivity(t)
 }
 
 // writeCase holds the values of a paragraph of writesFile, by key.
@@ -178,7 +178,7 @@ func (w *writeWalk) expand(text string) string {
 
 // run runs a command, and fails unless it exits with the given code. It returns the standard output.
 func (w *writeWalk) run(ctx context.Context, line string, code int) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var out bytes.Buffer
 	root := New("dev", &out, io.Discard)
