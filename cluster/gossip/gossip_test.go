@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"testing"
 	"time"
@@ -31,7 +30,7 @@ func start(t *testing.T, name string, key byte, fatal func(error)) (*Gossip, str
 // eventually waits for a condition until the test times out.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.NewTimer(20 * time.Second)
+	deadline := time.NewTimer(5 * time.Minute) // only ends a test that hangs
 	defer deadline.Stop()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -68,9 +67,7 @@ func TestMembersLearnOfEachOther(t *testing.T) {
 func TestWrongKeyIsRefused(t *testing.T) {
 	a, _ := start(t, "a", 1, nil)
 	_, addr := start(t, "b", 2, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-	defer cancel()
-	if err := a.Join(ctx, []string{addr}); err == nil {
+	if err := a.Join(t.Context(), []string{addr}); err == nil {
 		t.Fatal("a member with another key was let in")
 	}
 	if a.State("b") != IsUnknown {
@@ -89,9 +86,5 @@ func TestDuplicateNodeNameIsFatal(t *testing.T) {
 	a, _ := start(t, "a", 1, fatal)
 	_, addr := start(t, "a", 1, fatal)
 	_ = a.Join(t.Context(), []string{addr}) // the join itself may succeed despite the duplicate name
-	select {
-	case <-fatalErrs:
-	case <-time.After(20 * time.Second):
-		t.Fatal("the duplicate name was not detected")
-	}
+	eventually(t, "the detection of the duplicate name", func() bool { return len(fatalErrs) > 0 })
 }

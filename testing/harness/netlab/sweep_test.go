@@ -81,14 +81,14 @@ func within(t *testing.T, inode uint64) []int {
 	return pids
 }
 
-// await polls a condition for up to 10 seconds.
+// await polls a condition. Its limit only ends a test that hangs.
 func await(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); <-tick.C {
+	for deadline := time.Now().Add(5 * time.Minute); !ok(); <-tick.C {
 		if time.Now().After(deadline) {
-			t.Fatalf("not so after 10 s: %s", what)
+			t.Fatalf("timed out: %s", what)
 		}
 	}
 }

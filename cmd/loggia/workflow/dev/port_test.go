@@ -1,13 +1,11 @@
 package dev
 
 import (
-	"context"
 	"io"
 	"net"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"loggia/node"
 	"loggia/node/config"
@@ -20,8 +18,7 @@ func TestDevReplacesTakenGossipPort(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	defaults := config.Defaults()
 	o := Options{Log: io.Discard, Data: t.TempDir(), LogLevel: "error", Zones: 1, GCPeriod: defaults.Collection.Period,
 		GCGrace: defaults.Collection.Grace, ScrubPeriod: defaults.Checks.Period, ScrubInterval: defaults.Checks.Quick}

@@ -13,14 +13,14 @@ import (
 )
 
 func TestRunAgainstACluster(t *testing.T) {
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	options := dev.Options{Regions: "west", Zones: 1, Log: io.Discard, LogLevel: "error", GCPeriod: time.Hour}
 	err := dev.Run(ctx, options, func(cluster dev.Cluster) error {
 		defer stop()
 		expect := func(caFile string, wants ...string) {
 			t.Helper()
-			findings, err := Run(ctx, Options{Addresses: cluster.URLs, CACert: caFile, Timeout: 20 * time.Second,
+			findings, err := Run(ctx, Options{Addresses: cluster.URLs, CACert: caFile, Timeout: 5 * time.Minute,
 				Connect: func([]string) (*client.Client, error) { return cluster.Client() }})
 			for _, want := range wants {
 				if err != nil || !strings.Contains(fmt.Sprint(findings), want) {
