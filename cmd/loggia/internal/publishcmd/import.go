@@ -150,6 +150,7 @@ func VersionCopy(env *cli.Env) *cobra.Command {
 		Long: `Create a version with all disks of another one, without downloading them. SOURCE is a version name, an ARM id,
 or a /SharedGalleries or /CommunityGalleries id; its version may be latest. A shared source must be available in
 the new version's home region. The copy remains when the source is unshared or deleted.
+It gets the source's end of life, and the tags of a source that is not shared.
 
 If the new version exists, the command succeeds only if it has the same content and settings, is not revoked,
 and no channel was rolled back from it.`,
@@ -161,7 +162,7 @@ and no channel was rolled back from it.`,
 	f := cmd.Flags()
 	o.AddFlags(cmd)
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
-	f.StringArrayVar(&o.Tag, "tag", nil, "tag as KEY=VALUE")
+	f.StringArrayVar(&o.Tag, "tag", nil, "add or replace a tag, as KEY=VALUE")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := param.SplitName(args[1], 3)

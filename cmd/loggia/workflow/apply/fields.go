@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/printable"
 	"loggia/internal/strictyaml"
-	"loggia/internal/textinput"
 )
 
 // field is one key of a settings struct. File describes its tags.
@@ -66,7 +66,7 @@ func normalizeByTags(settings any) (err error) {
 				}
 			}
 			if choices := strings.Split(f.Tag.Get("choices"), ","); len(choices) > 1 && *value != "" {
-				*value = textinput.Choice(*value, choices...)
+				*value = param.Choice(*value, choices...)
 				if !slices.Contains(choices, *value) {
 					err = invalidf(f.key, "%.64q: must be one of %s", *value, strings.Join(choices, ", "))
 				}

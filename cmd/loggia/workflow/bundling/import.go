@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -148,15 +147,7 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 
 // addSettings applies the bundle's settings to a new version.
 func (b *Bundle) addSettings(r *publish.Request) {
-	tags := map[string]string{}
-	for key, value := range b.Settings.Tags {
-		overridden := func(k string) bool { return strings.EqualFold(k, key) }
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(r.Version.Tags)), overridden) {
-			tags[key] = value
-		}
-	}
-	maps.Copy(tags, r.Version.Tags)
-	r.Version.Tags = tags
+	r.Version.Tags = publish.MergeTags(b.Settings.Tags, r.Version.Tags)
 	r.Version.EndOfLife = b.Settings.EndOfLife
 	r.SHA256 = b.Settings.SHA256
 	r.Version.ExcludeFromLatest = r.Version.ExcludeFromLatest || b.Settings.ExcludeFromLatest

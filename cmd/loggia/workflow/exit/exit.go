@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/workflow/publish"
@@ -106,17 +107,40 @@ func Kind(code int) error {
 func AfterSignal(ctx context.Context, err error) error {
 	_, isScript := errors.AsType[*appinstall.ScriptError](err)
 	_, isShutdown := errors.AsType[shutdownError](err)
+	upload, isUpload := errors.AsType[*publish.UploadError](err)
 	switch {
 	case err == nil || ctx.Err() == nil || isScript || isShutdown:
 		return err
 	case errors.As(err, new(Interruption)):
 		return Interruption(err.Error())
+	case isUpload:
+		return Interruption("interrupted while uploading " + upload.Path + "; " + howToResume(upload))
 	case errors.Is(err, gallery.ErrUnknownOutcome):
-		return Interruption("interrupted; the last request may have taken effect: " + err.Error())
+		return Interruption(describeUnknownOutcome(err))
 	case errors.Is(err, context.Canceled) && Code(err) == Interrupted:
 		return err
 	}
 	return Interruption("interrupted: " + err.Error())
+}
+
+func howToResume(upload *publish.UploadError) string {
+	switch {
+	case !upload.Resumable:
+		return "this upload cannot resume, so the same command starts it again"
+	case upload.Fresh:
+		return "run the command again without --fresh to resume"
+	}
+	return "run the same command again to resume"
+}
+
+// describeUnknownOutcome words a write that a signal has cut off. It keeps what callers have added to the request's error,
+// and drops the URL and the error code.
+func describeUnknownOutcome(err error) string {
+	const text = "interrupted; the last request may have taken effect, so check before you repeat it"
+	if request, ok := errors.AsType[*gallery.Error](err); ok && errors.Is(request, context.Canceled) {
+		return strings.Replace(err.Error(), request.Error(), text, 1)
+	}
+	return text + ": " + err.Error()
 }
 
 // Shutdown marks the result of the last steps of a command that normally runs until it gets a signal. The signal started

@@ -19,7 +19,7 @@ import (
 
 // versionTag marks a copied version. Its value is the identity of the source, so that a later run recognizes the copy
 // without exporting the disks again.
-const versionTag = "loggia-migrated-from"
+const versionTag = publish.MigratedFromTag
 
 type versionPlan struct {
 	*Item

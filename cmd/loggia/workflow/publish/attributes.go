@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/param"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/remedy"
-	"loggia/internal/textinput"
 	"loggia/transfer/image"
 )
 
@@ -57,10 +57,10 @@ type Attributes struct{ OSType, OSState, HyperVGeneration, Architecture string }
 
 // Over returns the definition d with the attributes that are not open.
 func (a Attributes) Over(d v1.Image) v1.Image {
-	d.OSType = cmp.Or(textinput.Choice(a.OSType, "Linux", "Windows"), d.OSType)
-	d.OSState = cmp.Or(textinput.Choice(a.OSState, "Generalized", "Specialized"), d.OSState)
-	d.HyperVGeneration = cmp.Or(textinput.Choice(a.HyperVGeneration, "V1", "V2"), d.HyperVGeneration)
-	d.Architecture = cmp.Or(textinput.Choice(a.Architecture, "x64", "Arm64"), d.Architecture)
+	d.OSType = cmp.Or(param.Choice(a.OSType, "Linux", "Windows"), d.OSType)
+	d.OSState = cmp.Or(param.Choice(a.OSState, "Generalized", "Specialized"), d.OSState)
+	d.HyperVGeneration = cmp.Or(param.Choice(a.HyperVGeneration, "V1", "V2"), d.HyperVGeneration)
+	d.Architecture = cmp.Or(param.Choice(a.Architecture, "x64", "Arm64"), d.Architecture)
 	return d
 }
 

@@ -1,7 +1,9 @@
 package publish
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -19,12 +21,16 @@ import (
 // copyAPIVersion is an ARM api-version that accepts shared and community versions as sources.
 const copyAPIVersion = "2024-03-03"
 
+// MigratedFromTag names the Azure version that a migration has copied. A further copy does not inherit it, because the next
+// migration would take that copy for its own.
+const MigratedFromTag = "loggia-migrated-from"
+
 // copyInterval is how often a repeated copy checks whether the first one has ended.
 const copyInterval = 500 * time.Millisecond
 
-// Copy creates a version with the disks of source. It can be repeated as Publish can. A missing definition is created
-// with the settings of like, the source's definition. If like is empty, because the caller may not read it, the
-// definition must exist.
+// Copy creates a version with the disks, the tags and the end of life of source. The request's tags are added. It can be
+// repeated as Publish can. A missing definition is created with the settings of like, the source's definition. If like is
+// empty, because the caller may not read it, the definition must exist.
 func (p Publisher) Copy(ctx context.Context, r Request, source v1.Version, like v1.Image) (_ Result, err error) {
 	if err := checkCopySource(source); err != nil {
 		return Result{}, err
@@ -158,7 +164,15 @@ func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
 	if v.StorageClass != "" {
 		publishing["storageAccountType"] = v.StorageClass
 	}
-	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
+	if end := cmp.Or(v.EndOfLife, o.source.EndOfLife); end != nil {
+		publishing["endOfLifeDate"] = end
+	}
+	if pl.existing != nil && len(v.Tags) == 0 { // a failed import keeps the settings that its replacement does not name
+		v.Tags = pl.existing.Tags
+	}
+	inherited := maps.Clone(o.source.Tags)
+	delete(inherited, MigratedFromTag)
+	body := object{"location": v.Location, "tags": MergeTags(inherited, v.Tags), "properties": object{
 		"publishingProfile": publishing,
 		"storageProfile":    object{"source": object{"id": o.source.ID}},
 	}}
@@ -174,6 +188,17 @@ func (o fromVersion) create(ctx context.Context, pl plan) (v1.Version, error) {
 		return v, err
 	}
 	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
+}
+
+// MergeTags returns the inherited tags together with the named ones, which replace those with the same key in any case.
+func MergeTags(inherited, named map[string]string) map[string]string {
+	tags := map[string]string{}
+	maps.Copy(tags, inherited)
+	for key := range named {
+		maps.DeleteFunc(tags, func(other, _ string) bool { return strings.EqualFold(key, other) })
+	}
+	maps.Copy(tags, named)
+	return tags
 }
 
 // featuresOf returns the features of an image that apply to one of its versions. Hosts need them to boot a copy of that

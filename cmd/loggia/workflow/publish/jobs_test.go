@@ -10,6 +10,7 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/exit"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -105,6 +106,44 @@ func (j jobs) testCopy(t *testing.T) {
 	}
 	if _, err := j.Copy(j.ctx, named("2.0.0"), other.Version, v1.Image{}); !errors.Is(err, gallery.ErrConflict) {
 		t.Errorf("other source: %v", err)
+	}
+}
+
+func (j jobs) testCopiedSettings(t *testing.T) {
+	end := time.Date(2020, 1, 31, 0, 0, 0, 0, time.UTC)
+	r := j.local("2.1.0", "a")
+	r.Version.Tags, r.Version.EndOfLife = map[string]string{"Stage": "test", "commit": "abc", publish.MigratedFromTag: "x"}, &end
+	source, err := j.Publish(j.ctx, r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r = named("2.1.1")
+	r.Version.Tags = map[string]string{"stage": "prod"}
+	for run := range 2 {
+		got, err := j.Copy(j.ctx, r, source.Version, v1.Image{})
+		if err != nil || fmt.Sprint(got.Tags) != "map[commit:abc stage:prod]" || got.EndOfLife == nil || !got.EndOfLife.Equal(end) {
+			t.Errorf("run %d: tags %v, end of life %v, %v", run, got.Tags, got.EndOfLife, err)
+		}
+		source.Tags["later"] = "yes" // a repeat compares only what the request names
+	}
+}
+
+func (j jobs) testInterruptedUpload(t *testing.T) {
+	ctx, interrupt := context.WithCancel(j.ctx)
+	defer interrupt()
+	p := j.Publisher
+	p.Track = func(name, path string) publish.Tracker {
+		interrupt()
+		return j.Track(name, path)
+	}
+	r := j.local("2.2.0", "i")
+	_, err := p.Publish(ctx, r)
+	want := "interrupted while uploading " + r.Sources[0].Path + "; run the same command again to resume"
+	if err = exit.AfterSignal(ctx, err); exit.Code(err) != exit.Interrupted || err.Error() != want {
+		t.Errorf("got %v, want %q", err, want)
+	}
+	if _, err := j.Publish(j.ctx, r); err != nil {
+		t.Error(err)
 	}
 }
 

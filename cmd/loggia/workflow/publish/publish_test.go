@@ -29,7 +29,7 @@ func (s sentBytes) Done(r transfer.Result, _ error) { *s.total += r.SentStored }
 func TestPublisher(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	files := t.TempDir()
 	gate := make(chan struct{})
@@ -89,6 +89,8 @@ func TestPublisher(t *testing.T) {
 		j := jobs{Publisher: p, ctx: ctx, web: web.URL, gate: gate, local: request, first: v.Version}
 		t.Run("import", j.testImport)
 		t.Run("copy", j.testCopy)
+		t.Run("copy of tags and end of life", j.testCopiedSettings)
+		t.Run("interrupted upload", j.testInterruptedUpload)
 		t.Run("failed import", j.testFailedImport)
 		t.Run("retried import", j.testRetriedImport)
 		t.Run("inherited settings", j.testInheritedSettings)

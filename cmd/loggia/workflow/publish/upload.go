@@ -22,6 +22,20 @@ type Tracker interface {
 	Done(transfer.Result, error)
 }
 
+// UploadError is the error of an upload that has not ended. Nothing has been created from its disk.
+type UploadError struct {
+	Path      string
+	Resumable bool // a later attempt that is not fresh continues this upload
+	Fresh     bool // this attempt was told to start from scratch
+
+	name string
+	err  error
+}
+
+func (e *UploadError) Error() string { return fmt.Sprintf("%s %s: %v", e.name, e.Path, e.err) }
+
+func (e *UploadError) Unwrap() error { return e.err }
+
 type upload struct {
 	name    string
 	source  Source
@@ -80,7 +94,9 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 	done, result, err := p.Client.PublishDisk(ctx, open, u.source.Disk, o, tracker.Note)
 	tracker.Done(result, err)
 	if err != nil {
-		return v1.Upload{ID: id}, fmt.Errorf("%s %s: %w", u.name, u.source.Path, err)
+		idFile, _ := uploadFile(u.source, "") // an error leaves it empty
+		failed := &UploadError{Path: u.source.Path, Resumable: idFile != "" && unsaved == nil, Fresh: u.fresh, name: u.name, err: err}
+		return v1.Upload{ID: id}, failed
 	}
 
 	if !result.Root.IsZero() { // zero if an earlier run had completed the upload
