@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"loggia/internal/logqueue"
 	"loggia/internal/printable"
@@ -196,7 +198,7 @@ func (n Bar) Lines(width int) []string {
 	}
 	note := n.Note
 	n.Note = ""
-	return []string{n.graphic(width), printable.Clip("  "+note, width-1)}
+	return []string{n.graphic(width), clipWords("  "+printable.Line(note), width-1)}
 }
 
 // WithRate returns the bar with the rate and the ETA that follow from the time since started.
@@ -250,8 +252,35 @@ func (n Bar) tail() string {
 	return s
 }
 
-// graphic formats a bar as one line for a terminal of the given width.
+// graphic formats a bar as one line for a terminal of the given width. If there is too little room, the rate goes first,
+// and then the last words.
 func (n Bar) graphic(width int) string {
+	limit := width - 1 // the last column stays free: some terminals wrap there
+	if utf8.RuneCountInString(n.unclipped(width)) > limit {
+		n.Rate = 0
+	}
+	return clipWords(n.unclipped(width), limit)
+}
+
+// word matches a size with its unit, or the text up to a space.
+var word = regexp.MustCompile(`[\d.]+ (?:[KMGTP]i)?B\b[^ ]*|[^ ]+`)
+
+// clipWords shortens a line to limit characters. It ends after a whole word, unless the first one is too long.
+func clipWords(line string, limit int) string {
+	const mark = " ..."
+	if utf8.RuneCountInString(line) <= limit {
+		return line
+	}
+	for _, w := range slices.Backward(word.FindAllStringIndex(line, -1)) {
+		if kept := line[:w[1]] + mark; utf8.RuneCountInString(kept) <= limit {
+			return kept
+		}
+	}
+	return printable.Clip(line, limit)
+}
+
+// unclipped formats a bar as one line, whose graphic part grows and shrinks with width.
+func (n Bar) unclipped(width int) string {
 	line := fmt.Sprintf("%-12s", printable.Line(n.Name))
 	switch {
 	case n.Total > 0 || n.Complete:
@@ -263,9 +292,6 @@ func (n Bar) graphic(width int) string {
 		line = n.Text()
 	default: // nothing is counted yet
 		line += n.tail()
-	}
-	if r := []rune(line); len(r) > width-1 { // the last column stays free: some terminals wrap there
-		line = string(r[:width-1])
 	}
 	return line
 }

@@ -1,6 +1,8 @@
 package progress
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +53,7 @@ func TestTerminalIsRedrawn(t *testing.T) {
 	b.draw(nil)
 	b.finish()
 	const back = "\x1b[K\n\x1b[J\x1b[1A"
-	want := "\rwest          is being copied" + back + "\rwest          is be" + back + "\r\x1b[Jwest          is be\n"
+	want := "\rwest          is being copied" + back + "\rwest ..." + back + "\r\x1b[Jwest ...\n"
 	if out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
@@ -67,5 +69,23 @@ func TestBoardFitsTheScreenAndClearsOldLines(t *testing.T) {
 	b.Replace(make([]Bar, 1))
 	if b.draw(nil); !strings.HasSuffix(out.String(), "\x1b[J\x1b[1A") || b.drawn != 1 {
 		t.Errorf("want one line, and the rest of the screen cleared: %q", out.String())
+	}
+}
+
+func TestNarrowLineEndsAfterAWord(t *testing.T) {
+	b := Bar{Name: "publish os", Done: 300 << 20, Total: 900 << 20, Rate: 120e6, ETA: 25 * time.Second, Note: "290.5 MiB sent"}
+	if line := b.graphic(84); !strings.HasSuffix(line, "900.0 MiB  25s left  290.5 MiB sent") {
+		t.Errorf("the rate should give way: %q", line)
+	}
+	graphic, bareNumber := regexp.MustCompile(`\[.*\]`), regexp.MustCompile(`\d \.\.\.$`)
+	for _, b.KeepNote = range []bool{false, true} {
+		for width := 41; width < 120; width++ {
+			for _, line := range b.Lines(width) {
+				words := strings.Fields(graphic.ReplaceAllString(strings.TrimSuffix(line, " ..."), ""))
+				if !slices.Contains(strings.Fields(b.Text()), words[len(words)-1]) || bareNumber.MatchString(line) {
+					t.Errorf("at %d columns: %q", width, line)
+				}
+			}
+		}
 	}
 }

@@ -30,7 +30,7 @@ func TestInput(t *testing.T) {
 			{"gallery nonsense", "unknown command"},
 			{"operator raft nonsense", "unknown command"},
 			{"members nonsense", "unknown command"},
-			{"gallery create", "accepts 1 arg"},
+			{"gallery create", "missing GALLERY"},
 			{"gallery create x --nonsense", "unknown flag"},
 			{"gallery list -o xml", "--output"},
 			{"gallery create new -o xml", "--output"},

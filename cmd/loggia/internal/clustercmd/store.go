@@ -164,12 +164,15 @@ func storeRemoveCommand(env *cli.Env) *cobra.Command {
 		Short: "Remove a drained or lost store from the cluster",
 		Long: `Remove a store that holds no replicas. With --lost, drop its replicas and replicate them again to the
 region's other stores. No objects are deleted. A node that still has the store in its configuration adds it
-again, empty, when it restarts.`,
+again, empty, when it restarts.
+
+--lost is refused while the store is available, or while a version or snapshot has no complete copy, free of known
+damage, on another available store. The command does not read those copies; "loggia verify" does.`,
 		Example: "  loggia store remove west/old\n  loggia store remove west/main --lost",
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVar(&removal.Lost, "lost", false, "the store's data is gone: replicate it again from other copies")
-	cmd.Flags().BoolVar(&removal.Force, "force", false, "with --lost: even if the store is readable or has last copies")
+	cmd.Flags().BoolVar(&removal.Force, "force", false, "with --lost: even if the store is available or has last copies")
 
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		region, name, err := splitStorePath(args[0])

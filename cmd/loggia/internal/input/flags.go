@@ -82,7 +82,7 @@ func AddTagFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArray("tag", nil, `KEY=VALUE; replaces all tags, and "" removes them`)
 	f.StringArray("add-tag", nil, "KEY=VALUE; sets this tag and keeps the others")
-	f.StringSlice("remove-tag", nil, "KEY; removes this tag, if it is set, and keeps the others")
+	f.StringArray("remove-tag", nil, "KEY; removes this tag, if it is set, and keeps the others")
 }
 
 // TagEdit reads the flags of AddTagFlags.
@@ -93,7 +93,7 @@ func TagEdit(cmd *cobra.Command) (edit TagChange, _ error) {
 	if cmd.Flags().Changed("tag") {
 		edit.Replace = &replace
 	}
-	for _, key := range edit.Remove {
+	for _, key := range slices.Concat(edit.Remove, edit.removedKeys(nil)) {
 		if key == "" || strings.Contains(key, "=") {
 			return edit, clierr.Usagef("--remove-tag: %q: must be a key without a value", key)
 		}

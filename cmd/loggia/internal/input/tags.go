@@ -2,6 +2,7 @@ package input
 
 import (
 	"cmp"
+	"encoding/csv"
 	"maps"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 // TagChange is a change of tags. The zero value changes nothing. Keys match in any case, as in ARM.
 type TagChange struct {
 	Replace *map[string]string // if set, applied first
-	Remove  []string
+	Remove  []string           // see removedKeys
 	Add     map[string]string
 }
 
@@ -22,7 +23,7 @@ func (e TagChange) Apply(current map[string]string) map[string]string {
 		current = *e.Replace
 	}
 	out := map[string]string{}
-	dropped := slices.AppendSeq(slices.Clone(e.Remove), maps.Keys(e.Add))
+	dropped := slices.AppendSeq(e.removedKeys(current), maps.Keys(e.Add))
 	for key, value := range current {
 		if !slices.ContainsFunc(dropped, func(other string) bool { return strings.EqualFold(key, other) }) {
 			out[key] = value
@@ -30,6 +31,19 @@ func (e TagChange) Apply(current map[string]string) map[string]string {
 	}
 	maps.Copy(out, e.Add)
 	return out
+}
+
+// removedKeys returns the keys that Remove names. Each value is one key if current has that key, and otherwise a list.
+func (e TagChange) removedKeys(current map[string]string) (keys []string) {
+	for _, value := range e.Remove {
+		isKey := slices.ContainsFunc(slices.Collect(maps.Keys(current)), func(key string) bool { return strings.EqualFold(key, value) })
+		list, err := csv.NewReader(strings.NewReader(value)).Read()
+		if isKey || err != nil {
+			list = []string{value}
+		}
+		keys = append(keys, list...)
+	}
+	return keys
 }
 
 // Write calls write with the new tags, or with nil if they stay. If those depend on the current tags, it makes the write

@@ -57,3 +57,17 @@ func TestTagChangeWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedKeyMayHaveACommaOrAQuote(t *testing.T) {
+	tags := map[string]string{"a": "", "b": "", "a,b": "", `19"`: ""}
+	for value, want := range map[string]string{
+		"A,b":   `map[19": a: b:]`,
+		`"a,b"`: `map[19": a: b:]`,
+		"b,a":   `map[19": a,b:]`,
+		`19"`:   "map[a: a,b: b:]",
+	} {
+		if got := fmt.Sprint(TagChange{Remove: []string{value}}.Apply(tags)); got != want {
+			t.Errorf("without %s: got %s, want %s", value, got, want)
+		}
+	}
+}

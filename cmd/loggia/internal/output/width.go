@@ -115,10 +115,17 @@ func (p *Printer) fitted(t Table) (lines []string) {
 // Wrap escapes text and splits it between words into lines of at most width characters. A longer word gets a line of
 // its own. Redirected output is never split.
 func (p *Printer) Wrap(text string, width int) (lines []string) {
-	text = printable.Line(text)
+	if p.Redirected() {
+		width = math.MaxInt
+	}
+	return splitBetween(word, printable.Line(text), width)
+}
+
+// splitBetween splits text between the matches of words into lines of at most width characters.
+func splitBetween(words *regexp.Regexp, text string, width int) (lines []string) {
 	start, end := 0, 0
-	if length(text) > width && !p.Redirected() {
-		for _, w := range word.FindAllStringIndex(text, -1) {
+	if length(text) > width {
+		for _, w := range words.FindAllStringIndex(text, -1) {
 			if end > start && length(text[start:w[1]]) > width {
 				lines = append(lines, text[start:end])
 				start = w[0]

@@ -191,4 +191,4 @@ type choiceFlag struct {
 	choices []string
 }
 
-func (f *choiceFlag) Set(text string) error { return f.Value.Set(textinput.Choice(text, f.choices...)) }
+func (f *choiceFlag) Set(text string) error { return f.Value.Set(param.Choice(text, f.choices...)) }

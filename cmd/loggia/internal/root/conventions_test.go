@@ -184,3 +184,37 @@ func TestSecretInPlaceOfItsPathIsNotPrinted(t *testing.T) {
 		}
 	}
 }
+
+func TestArchitecturesByTheirUsualNames(t *testing.T) {
+	for _, cmd := range visibleCommands(New("dev", io.Discard, io.Discard)) {
+		flag := cmd.Flag("architecture")
+		if flag == nil {
+			continue
+		}
+		for typed, want := range map[string]string{"amd64": "x64", "x86_64": "x64", "AArch64": "Arm64", "riscv64": "riscv64"} {
+			if err := flag.Value.Set(typed); err != nil || flag.Value.String() != want {
+				t.Errorf("%s --architecture %s: got %q, %v", cmd.CommandPath(), typed, flag.Value, err)
+			}
+		}
+	}
+}
+
+func TestFreeTextKeepsCommasAndQuotes(t *testing.T) {
+	freeText := regexp.MustCompile(`^(KEY|NAME)=VALUE|as KEY=VALUE|this KEY=VALUE|this tag|=FILE`)
+	for _, cmd := range visibleCommands(New("dev", io.Discard, io.Discard)) {
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			list, ok := flag.Value.(pflag.SliceValue)
+			if !ok {
+				return
+			}
+			const text = `rack=19",b=c`
+			want := strings.Split(text, ",")
+			if flag.Value.Type() == "stringArray" || freeText.MatchString(flag.Usage) {
+				want = []string{text}
+			}
+			if err := flag.Value.Set(text); err != nil || !slices.Equal(list.GetSlice()[max(0, len(list.GetSlice())-len(want)):], want) {
+				t.Errorf("%s --%s: got %q, %v", cmd.CommandPath(), flag.Name, list.GetSlice(), err)
+			}
+		})
+	}
+}

@@ -73,7 +73,11 @@ func (f *listFlag) Set(text string) error {
 	if text == "" {
 		f.dropped++
 	}
-	return f.Value.Set(text)
+	if f.Value.Set(text) == nil {
+		return nil
+	}
+	// pflag reads CSV, in which a quote inside an item is an error. Here it is text.
+	return f.Value.Set(`"` + strings.NewReplacer(`"`, `""`, ",", `","`).Replace(text) + `"`)
 }
 
 // countDroppedValues makes a comma-separated list a listFlag.

@@ -3,6 +3,7 @@ package root
 import (
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,9 +54,17 @@ func TestErrorsOmitRaftCommandKinds(t *testing.T) {
 
 func TestUnknownCommandsGetANextStep(t *testing.T) {
 	for args, want := range map[string]string{
-		"galery list": "did you mean gallery?",
-		"gallery lst": "did you mean list?",
-		"gallery xyz": "see loggia gallery --help",
+		"galery list":       "did you mean gallery?",
+		"gallery lst":       "did you mean list?",
+		"gallery xyz":       "see loggia gallery --help",
+		"gc":                "did you mean loggia operator gc?",
+		"collect":           "did you mean loggia operator gc?",
+		"store gc":          "did you mean loggia operator gc?",
+		"backup":            "did you mean loggia operator backup?",
+		"backups":           "see loggia help backups",
+		"create":            "see loggia help create",
+		"zz":                "see loggia --help",
+		"operator gc stats": "did you mean status?",
 	} {
 		root := New("dev", io.Discard, io.Discard)
 		root.SetArgs(strings.Fields(args))
@@ -63,4 +72,24 @@ func TestUnknownCommandsGetANextStep(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}
+}
+
+func TestWrongArgumentCountsAreExplained(t *testing.T) {
+	const secret = "hunter2"
+	root := New("dev", io.Discard, io.Discard)
+	for _, cmd := range visibleCommands(root) {
+		for count := range 6 {
+			err := cmd.ValidateArgs(slices.Repeat([]string{secret}, count))
+			if err == nil {
+				continue
+			}
+			text := err.Error()
+			if exit.Code(err) != exit.Usage || strings.Contains(text, "arg(s)") || strings.Contains(text, secret) && !cmd.HasSubCommands() {
+				t.Errorf("%s with %d arguments: %v", cmd.CommandPath(), count, err)
+			}
+		}
+	}
+	expectRun(t, "image list", exit.Usage, "missing GALLERY\nUsage: loggia image list GALLERY")
+	expectRun(t, "publish", exit.Usage, "missing FILE and GALLERY/IMAGE/VERSION")
+	expectRun(t, "gallery show a b", exit.Usage, "takes 1 argument and got 2")
 }

@@ -1,12 +1,15 @@
 package root
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/internal/terminal"
 )
 
 var helpGroups = []struct {
@@ -77,6 +80,25 @@ func addHelp(root *cobra.Command) {
   loggia pull prod/debian/latest -o disk.raw`
 	inheritExamples(root)
 	shortenRootHelp(root)
+	fitHelpToTerminal(root)
+}
+
+// fitHelpToTerminal wraps all help at the width of the terminal. Help that goes to a pipe or a file keeps its lines.
+func fitHelpToTerminal(root *cobra.Command) {
+	show := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		out := root.OutOrStdout()
+		if !terminal.IsTerminal(out) {
+			show(cmd, args)
+			return
+		}
+		var help strings.Builder
+		root.SetOut(&help)
+		show(cmd, args)
+		root.SetOut(out)
+		width, _ := terminal.Size(out)
+		fmt.Fprint(out, output.FitHelp(help.String(), width))
+	})
 }
 
 // inheritExamples gives a parent command without an example the first example of each subcommand.

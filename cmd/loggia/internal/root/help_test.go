@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
+
+	"loggia/cmd/loggia/internal/output"
 )
 
 func TestEveryCommandHasHelp(t *testing.T) {
@@ -41,7 +44,7 @@ func TestExamplesParse(t *testing.T) {
 }
 
 func TestCommandAliases(t *testing.T) {
-	for alias, want := range map[string]string{"operator gc on": "loggia operator collect on", "scrub": "loggia verify"} {
+	for alias, want := range map[string]string{"operator collect on": "loggia operator gc on", "scrub": "loggia verify"} {
 		cmd, _, err := New("dev", io.Discard, io.Discard).Find(strings.Fields(alias))
 		if err != nil || cmd.CommandPath() != want {
 			t.Errorf("%s runs %s (%v), want %s", alias, cmd.CommandPath(), err, want)
@@ -70,4 +73,27 @@ func TestRootHelpListsTheDailyCommands(t *testing.T) {
 	}
 	expectRun(t, "help store", 0, "drain")
 	expectRun(t, "__complete reten", 0, "retention")
+}
+
+func TestHelpFitsTheTerminal(t *testing.T) {
+	// words omits what the wrapping may add or move: line continuations and the comments of examples.
+	layout := regexp.MustCompile(`(?m)\\$| # .*`)
+	words := func(help string) []string { return strings.Fields(layout.ReplaceAllString(help, "")) }
+	unbreakable := regexp.MustCompile(`^ *(?:"[^"]*"|'[^']*'|\S)+(?: \\)?$`)
+	var help strings.Builder
+	for _, cmd := range visibleCommands(New("dev", &help, io.Discard)) {
+		help.Reset()
+		cmd.HelpFunc()(cmd, nil)
+		for _, width := range []int{60, 80, 100} {
+			fitted := output.FitHelp(help.String(), width)
+			if got := words(fitted); len(got) == 0 || !slices.Equal(got, words(help.String())) {
+				t.Errorf("%s has other words at %d columns:\n%s", cmd.CommandPath(), width, fitted)
+			}
+			for line := range strings.SplitSeq(fitted, "\n") {
+				if utf8.RuneCountInString(line) > width && !unbreakable.MatchString(line) {
+					t.Errorf("%s exceeds %d columns: %s", cmd.CommandPath(), width, line)
+				}
+			}
+		}
+	}
 }

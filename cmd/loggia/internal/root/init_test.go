@@ -36,6 +36,11 @@ func TestInit(t *testing.T) {
 	}
 	const bucket = "--force --s3-endpoint https://s3.example --s3-bucket images --s3-credentials-file keys"
 	expectRun(t, base+bucket, exit.OK, "Wrote")
+	expectRun(t, base+bucket+" --s3-endpoint http://s3.example", exit.Usage, "pass --s3-insecure")
+	expectRun(t, base+bucket+" --s3-endpoint http://s3.example --s3-insecure", exit.OK, "Wrote")
+	expectRun(t, base+bucket+" --s3-insecure", exit.Usage, "--s3-ca-file")
+	expectRun(t, base+bucket+" --s3-endpoint https://s3.example/path", exit.Usage, "--s3-endpoint: ")
+	expectRun(t, base+bucket+" --s3-bucket A", exit.Usage, "--s3-bucket: ")
 	expectRun(t, base+bucket+" --s3-sse kms", exit.Usage, "--s3-sse: ")
 	expectRun(t, base+bucket+" --s3-sse aws:kms --s3-sse-kms-key-id alias/a", exit.OK, "Wrote")
 	written, err := os.ReadFile("a#b:c/loggia.yaml")

@@ -4,10 +4,7 @@ package root
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -137,60 +134,4 @@ func commands(env *cli.Env) []*cobra.Command {
 		versioncmd.Version(env), versioncmd.Channel(env), versioncmd.Sign(env), versioncmd.Signature(env),
 		versioncmd.Retention(env), versioncmd.Diff(env), versioncmd.Releases(env), versioncmd.Rollout(env),
 	}
-}
-
-// wrapArgs turns invalid arguments and unknown subcommands into usage errors.
-func wrapArgs(cmd *cobra.Command) {
-	if cmd.HasSubCommands() && !cmd.Runnable() {
-		cmd.Args = cobra.ArbitraryArgs
-		cmd.RunE = func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return unknownCommand(cmd, args[0])
-			}
-			return cmd.Help()
-		}
-	}
-	if check := cmd.Args; check != nil {
-		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			if err := check(cmd, args); err != nil {
-				return clierr.Usagef("%w\nUsage: %s", err, cmd.UseLine())
-			}
-			return nil
-		}
-	}
-	for _, sub := range cmd.Commands() {
-		wrapArgs(sub)
-	}
-}
-
-// releaseVerbs are words that other tools use for the steps of a release, with the command that does each here.
-var releaseVerbs = map[string]string{
-	"push":     "publish FILE GALLERY/IMAGE/VERSION",
-	"promote":  "channel set GALLERY/IMAGE/CHANNEL VERSION",
-	"release":  "channel set GALLERY/IMAGE/CHANNEL VERSION",
-	"rollback": "channel rollback GALLERY/IMAGE/CHANNEL",
-	"revoke":   "version revoke GALLERY/IMAGE/VERSION --reason TEXT",
-	"download": "pull GALLERY/IMAGE/VERSION -o FILE",
-}
-
-// unknownCommand is the error for a subcommand that parent does not have.
-func unknownCommand(parent *cobra.Command, name string) error {
-	next := fmt.Sprintf("see %s --help", parent.CommandPath())
-	parent.SuggestionsMinimumDistance = 2
-	aboutReleases := !parent.HasParent() || slices.Contains([]string{"gallery", "image", "version", "channel"}, parent.Name())
-	if command := releaseVerbs[strings.ToLower(name)]; command != "" && aboutReleases {
-		next = fmt.Sprintf("did you mean %s %s?", parent.Root().Name(), command)
-	} else if similar := parent.SuggestionsFor(name); len(similar) > 0 {
-		next = fmt.Sprintf("did you mean %s?", strings.Join(similar, " or "))
-	}
-	return clierr.Usagef("unknown command %.80q for %q; %s", name, parent.CommandPath(), next)
-}
-
-// flagError turns a flag parsing error into a usage error. If an unknown subcommand comes before the flag, it reports
-// that subcommand instead, since the flag was probably meant for it.
-func flagError(cmd *cobra.Command, err error) error {
-	if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 {
-		return unknownCommand(cmd, args[0])
-	}
-	return clierr.Usage(err)
 }

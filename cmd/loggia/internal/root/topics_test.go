@@ -49,7 +49,7 @@ func TestHelpTopics(t *testing.T) {
 	for line, wanted := range map[string][]string{
 		"help backups":                 {"loggia operator backup", "docs/operations/recovery.md"},
 		"help Upgrading":               {"docs/operations/upgrades.md"},
-		"help garbage collection":      {"loggia operator collect", "docs/operations/maintenance.md"},
+		"help garbage collection":      {"loggia operator gc", "docs/operations/maintenance.md"},
 		"help proxmox":                 {"docs/platforms/proxmox.md"},
 		"help operator token":          {"loggia operator issue-token  "},
 		"help operator giraffes":       {"Available Commands:"},

@@ -44,6 +44,7 @@ With --join and without --advertise, the node advertises the address from which 
 	f.StringVar(&o.Data, "data", "", "data directory (default "+setup.SystemData+")")
 	f.StringVar(&o.StorePath, "store-path", "", "directory for images (default "+setup.SystemStore+")")
 	f.StringVar(&o.S3.Endpoint, "s3-endpoint", "", "keep images in S3 instead, at this https URL")
+	f.BoolVar(&o.S3.Insecure, "s3-insecure", false, "allow an http:// endpoint, whose traffic others can read and change")
 	f.StringVar(&o.S3.Bucket, "s3-bucket", "", "S3 bucket")
 	f.StringVar(&o.S3.Prefix, "s3-prefix", "", "keep the objects under this prefix of the bucket")
 	f.StringVar(&o.S3.CAFile, "s3-ca-file", "", "CA certificates of the S3 server (default: the system's)")

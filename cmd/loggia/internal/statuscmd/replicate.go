@@ -53,7 +53,8 @@ Run the same command again to continue after an interruption.`,
 	remove := f.String("remove-region", "", "region to remove")
 	f.IntVar(&r.Newest, "newest", 0,
 		"select this many of each definition's highest versions; an addition also takes as many that can be latest")
-	f.BoolVar(&r.Released, "released", false, "select the versions that latest, channels, rollouts and pins name, and their fallbacks")
+	f.BoolVar(&r.Released, "released", false,
+		"select the versions that latest, channels and rollouts name; an addition also takes pinned versions and fallbacks")
 	f.BoolVar(&r.SetDefault, "set-default", false, "also change the images' default regions, which new versions get")
 	f.BoolVar(&r.AllowRemoval, "allow-removal", false, "let --remove-region delete completed replicas")
 	f.StringVar(&r.Target.Priority, "priority", "", "replication priority in the added region: high, normal or low")

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +47,7 @@ type Options struct {
 // Run validates the options and writes the configuration. It returns them with defaults, absolute paths and ports.
 func Run(ctx context.Context, o Options) (Options, error) {
 	o.Join = slices.Clone(o.Join)
-	if err := errors.Join(o.checkWitness(), o.resolvePaths(), o.resolveToken(), o.resolveAddresses(ctx)); err != nil {
+	if err := errors.Join(o.checkWitness(), o.checkPlainHTTP(), o.resolvePaths(), o.resolveToken(), o.resolveAddresses(ctx)); err != nil {
 		return o, clierr.Usagef("%w", err)
 	}
 	return o, o.write()
@@ -60,6 +61,16 @@ func (o *Options) checkWitness() error {
 		return errors.New("--witness: a witness has no store; leave out --store-path and the --s3 flags")
 	case o.Witness && len(o.Join) == 0:
 		return errors.New(`--witness needs --join, and a token from "loggia members join-token --seat witness"`)
+	}
+	return nil
+}
+
+func (o *Options) checkPlainHTTP() error {
+	switch plain := strings.HasPrefix(strings.ToLower(o.S3.Endpoint), "http://"); {
+	case plain && !o.S3.Insecure:
+		return errors.New("--s3-endpoint: others can read and change traffic over plain HTTP; use https, or pass --s3-insecure")
+	case !plain && o.S3.Insecure:
+		return errors.New("--s3-insecure only allows an http:// endpoint; for a private CA, use --s3-ca-file")
 	}
 	return nil
 }
@@ -221,6 +232,9 @@ func (o *Options) render() string {
 
 	b.WriteString("    kind: s3\n    s3:\n")
 	set("      endpoint", o.S3.Endpoint)
+	if o.S3.Insecure {
+		b.WriteString("      insecure: true\n")
+	}
 	set("      bucket", o.S3.Bucket)
 	set("      prefix", o.S3.Prefix)
 	set("      region", o.S3.Region)
@@ -243,9 +257,7 @@ func (o *Options) write() error {
 	text := o.render()
 	err := validateConfig(text, len(o.Join) == 0, filepath.Dir(o.File))
 	if err != nil && !errors.Is(err, os.ErrPermission) {
-		flags := strings.NewReplacer("\nregion:", "\n--region:", "\nadvertise:", "\n--advertise:", "\nhosts", "\n--host",
-			"\nstores[0].s3: sse:", "\n--s3-sse:", "\nstores[0].s3: sse_kms_key_id:", "\n--s3-sse-kms-key-id:")
-		return clierr.Usagef("%s", flags.Replace("\n" + err.Error())[1:])
+		return clierr.Usagef("%s", withFlagNames(err.Error()))
 	}
 
 	if err == nil {
@@ -265,6 +277,15 @@ func (o *Options) write() error {
 		return fmt.Errorf("%w; run as root, or choose a directory with --dir", denied)
 	}
 	return err
+}
+
+// faultySetting matches the key at the start of each line of a configuration's faults, if a flag sets it.
+var faultySetting = regexp.MustCompile(`(?m)^(region|zone|advertise|hosts|stores\[0\](\.|: )s3(\.|: )[a-z_]+)(\[\d+\])?:`)
+
+// withFlagNames replaces the settings in a configuration's faults with the flags that set them.
+func withFlagNames(faults string) string {
+	flagName := strings.NewReplacer("hosts", "host", "stores[0].", "", "stores[0]: ", "", "s3: ", "s3-", "s3.", "s3-", "_", "-")
+	return faultySetting.ReplaceAllStringFunc(faults, func(key string) string { return "--" + flagName.Replace(key) })
 }
 
 // validateConfig loads text as the server would. It uses configDir if the temporary directory is not writable.
