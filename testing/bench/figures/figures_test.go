@@ -48,7 +48,7 @@ func TestSamplesReachTheStoredResults(t *testing.T) {
 		measure.Record("pull: s", 1.234567)
 		v.Goal("slow", 3, 2, "s")
 		v.Goal("fast", 1, 2, "s")
-	}) + "; echo 'BenchmarkSums/avx2-64   10   5 ns/op   714.5 MB/s'"
+	})
 	r, err := measurement{"test", 2, command}.measure()
 	must(t, err)
 	dir := t.TempDir()
@@ -57,7 +57,7 @@ func TestSamplesReachTheStoredResults(t *testing.T) {
 	r, err = load(os.DirFS(dir), "test")
 	must(t, err)
 
-	want := map[string]series{"pull: s": {1.2346, 1.2346}, "slow": {3, 3}, "fast": {1, 1}, "Sums/avx2: MB/s": {714.5, 714.5}}
+	want := map[string]series{"pull: s": {1.2346, 1.2346}, "slow": {3, 3}, "fast": {1, 1}}
 	if diff := cmp.Diff(want, r.Samples); diff != "" {
 		t.Error(diff)
 	}
@@ -120,14 +120,11 @@ func TestResultsNameTheProductsCommit(t *testing.T) {
 	}
 }
 
-func TestMixedCommitsAreNamed(t *testing.T) {
-	all := stored{"a": {Commit: "1"}, "b": {Commit: "1"}}
-	if got := all.Origin(); strings.Contains(got, " for ") {
-		t.Error(got)
-	}
-	all["c"] = &results{Commit: "2"}
-	if got := all.Origin(); !strings.Contains(got, " for a, b; commit `2`") || !strings.HasSuffix(got, " for c") {
-		t.Error(got)
+func TestEachMachineIsNamedOnce(t *testing.T) {
+	small, large := measure.Machine{CPUs: 2, Model: "A"}, measure.Machine{CPUs: 8, Model: "B"}
+	all := stored{"a": {Machine: small}, "b": {Machine: large}, "c": {Machine: small}}
+	if got, want := all.Machines(), "2 cores (A) or 8 cores (B)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

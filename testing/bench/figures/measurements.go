@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,7 +21,6 @@ type measurement struct {
 }
 
 var measurements = []measurement{
-	{"hashing", 1, "go test -run '^$' -bench Sums -count 5 ./internal/digest"},
 	{"copies", 1, bench("peers", "-reps 4 -tools loggia,zstd-pipe,mc -jobs replicate-v2,pull-v1,pull-v2-with-v1")},
 	// The upgrade has its own cluster, because it would find its new packages in the rebuild.
 	{"upgrade", 1, bench("peers", "-reps 4 -tools loggia,zstd-pipe -jobs replicate-v2b")},
@@ -39,11 +36,15 @@ var measurements = []measurement{
 	{"crowds", 3, bench("crowd", `-nginx= -rows "^(feeds|pulls|agents|cache|stores)"`)},
 
 	// These are too long to repeat.
+	{"updates", 1, bench("updates", "-updates debian")},
+	{"updates-small", 1, bench("updates", "-updates small -jobs "+publishedUpdateJobs)},
 	{"full-disk", 1, bench("memory", "-rows full")},
 	{"large", 1, bench("large", "-cap 1024 -readable 50 -sizes 50,500,5000 -disks 1000 -rows uploads,replicate,rebuild,real,nbd,new-node,gc,scrub,repair")},
 	{"aged", 1, bench("aging", "-mib 240 -modes rebuilt -builds 100")},
 	{"aged-year", 1, bench("aging", "-mib 48 -builds 365")},
 }
+
+const publishedUpdateJobs = "replicate,diff,bundle-import,seeded-pull,current-pull,casync,rsync,agent,nbdcopy,feed,feed-known"
 
 func bench(name, flags string) string {
 	return fmt.Sprintf("make bench NAME=%s ARGS='%s'", name, flags)
@@ -124,10 +125,9 @@ func (m measurement) measure() (*results, error) {
 
 // runOnce keeps a run that has failed a check, because dropping such runs would publish only the good ones.
 func (m measurement) runOnce(into *results, samplesFile string) error {
-	var output bytes.Buffer
 	cmd := exec.Command("bash", "-c", m.command)
 	cmd.Env = append(os.Environ(), measure.SamplesVariable+"="+samplesFile)
-	cmd.Stdout, cmd.Stderr = io.MultiWriter(os.Stdout, &output), os.Stderr
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	runErr := cmd.Run()
 
 	samples, err := readSamples(samplesFile)
@@ -135,7 +135,7 @@ func (m measurement) runOnce(into *results, samplesFile string) error {
 		return err
 	}
 	failedBefore := len(into.FailedChecks)
-	for _, s := range append(samples, goBenchmarkSamples(output.String())...) {
+	for _, s := range samples {
 		into.add(s)
 	}
 	if len(into.FailedChecks) > failedBefore {

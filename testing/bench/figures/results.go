@@ -92,18 +92,6 @@ func readSamples(path string) (samples []measure.Sample, err error) {
 	return samples, err
 }
 
-var goBenchmarkLine = regexp.MustCompile(`(?m)^Benchmark(\S+?)(?:-\d+)?\s.*\s([\d.]+) MB/s`)
-
-// goBenchmarkSamples returns the rates in the output of go test -bench.
-func goBenchmarkSamples(output string) (samples []measure.Sample) {
-	for _, match := range goBenchmarkLine.FindAllStringSubmatch(output, -1) {
-		if rate, err := strconv.ParseFloat(match[2], 64); err == nil {
-			samples = append(samples, measure.Sample{Name: match[1] + ": MB/s", Value: rate})
-		}
-	}
-	return samples
-}
-
 // Of returns the samples of a figure, whose name it formats. It fails if there are too few to publish.
 func (r *results) Of(format string, args ...any) (series, error) {
 	name := fmt.Sprintf(format, args...)

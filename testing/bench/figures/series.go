@@ -22,9 +22,6 @@ func (n number) String() string {
 	return fmt.Sprintf("%.1f", float64(n))
 }
 
-// Over returns the ratio to another number.
-func (n number) Over(other number) ratio { return ratio(n / other) }
-
 // series holds one sample for each run. It prints as its median.
 type series []float64
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -21,21 +20,14 @@ func (s stored) Results(name string) (*results, error) {
 	return s[name], nil
 }
 
-// Origin names the commit and the machine. If the results differ in those, it says which results have which.
-func (s stored) Origin() string {
-	names := map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		r := s[name]
-		origin := fmt.Sprintf("commit `%s` on %d cores (%s)", r.Commit, r.Machine.CPUs, r.Machine.Model)
-		names[origin] = append(names[origin], name)
+// Machines names each machine that has produced results.
+func (s stored) Machines() string {
+	var machines []string
+	for _, r := range s {
+		machines = append(machines, fmt.Sprintf("%d cores (%s)", r.Machine.CPUs, r.Machine.Model))
 	}
-	origins := slices.Sorted(maps.Keys(names))
-	if len(origins) > 1 {
-		for i, origin := range origins {
-			origins[i] += " for " + strings.Join(names[origin], ", ")
-		}
-	}
-	return strings.Join(origins, "; ")
+	slices.Sort(machines)
+	return strings.Join(slices.Compact(machines), " or ")
 }
 
 // link is a column of the table of links.
