@@ -29,11 +29,12 @@ type parts struct {
 	tokens       *tokens.Service // logins
 	signer       *sas.Signer     // SAS and download URLs
 	mirrors      mirror.Finder
-	observed     *status.ObservedState // the cluster state for display
-	services     service.Services      // the use cases behind every API
-	region       *regional             // stores, uploads, downloads, replication, GC and scrubs
-	files        *download.Files       // disks as files
-	meter        *usage.Meter          // how much this node's stores hold
+	observed     *status.ObservedState // the cluster state for the services
+	display      status.DisplayState
+	services     service.Services // the use cases behind every API
+	region       *regional        // stores, uploads, downloads, replication, GC and scrubs
+	files        *download.Files  // disks as files
+	meter        *usage.Meter     // how much this node's stores hold
 	board        *status.Board
 	backupSource recovery.BackupSource
 	arm          azure.Options // shared by the API and the deployer, which have one memory budget for templates
@@ -118,10 +119,11 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Raft:  n.raft,
 		Nodes: n.roster,
 	}
+	p.display = status.DisplayState{Observed: p.observed, Nodes: n.roster}
 	live := status.NewRegistry(steady.System{})
 	transfers := &status.Transfers{
 		Self:  n.id.Node,
-		State: p.observed,
+		State: p.display,
 		Own:   live,
 		Peers: n.peers,
 		Nodes: n.roster,
@@ -130,6 +132,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 	manifests := &bases.InStores{State: n.machine}
 	p.services = service.New(service.Options{
 		State:         p.observed,
+		Display:       p.display,
 		Reads:         n.reads,
 		Log:           n.proposer,
 		Cluster:       clusterControl{log: n.raft, roster: n.roster},
@@ -168,7 +171,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Self:      n.id.Node,
 		Region:    n.id.Region,
 		Version:   n.version,
-		State:     p.observed,
+		State:     p.display,
 		Barrier:   p.services.Reads,
 		Metadata:  p.services.Cluster,
 		Versions:  p.services.Galleries,

@@ -161,7 +161,7 @@ func (n *Node) newConsole(p *parts) (*console.Console, error) {
 		Verifier: p.rights.Access,
 		Proxy:    proxy,
 		Views: consoleview.Views{
-			State:       p.observed,
+			State:       p.display,
 			Reads:       p.services.Reads,
 			Roles:       p.services.Roles,
 			Definitions: p.services.Galleries,

@@ -38,7 +38,7 @@ type Server struct {
 }
 
 func (s *Cluster) Regions(context.Context) ([]v1.Region, error) {
-	v := s.o.State.View()
+	v := s.o.Display.View()
 	var out []v1.Region
 	for _, r := range v.Regions() {
 		out = append(out, region(v, r))
@@ -51,7 +51,7 @@ func (s *Cluster) Region(_ context.Context, name string) (v1.Region, error) {
 	if err != nil {
 		return v1.Region{}, err
 	}
-	v := s.o.State.View()
+	v := s.o.Display.View()
 	row := v.Region(r)
 	if row == nil {
 		return v1.Region{}, notFound("get region", name)

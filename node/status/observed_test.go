@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/cluster/gossip"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -23,7 +24,7 @@ func (s sight) Access(gallery.StoreID) gallery.StoreAccess {
 	return own
 }
 
-func TestWithoutALeaderStoresAreAsTheNodeSeesThem(t *testing.T) {
+func twoStores(t *testing.T) *state.View {
 	recorded := state.New()
 	tx := recorded.Begin(1, 1, time.Now())
 	state.Put(tx, &gallery.Node{ID: "self", Region: "a", Address: "a:1"})
@@ -33,7 +34,35 @@ func TestWithoutALeaderStoresAreAsTheNodeSeesThem(t *testing.T) {
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	v := recorded.View()
+	return recorded.View()
+}
+
+// otherNodeIs shows the node "other" in one state, and all others as alive.
+type otherNodeIs gossip.Alive
+
+func (s otherNodeIs) Shown(id gallery.NodeID) gossip.Alive {
+	if id == "other" {
+		return gossip.Alive(s)
+	}
+	return gossip.IsAlive
+}
+
+func TestStoreOfADeadNodeIsUnavailableBeforeTheLeaderRecordsIt(t *testing.T) {
+	v := twoStores(t)
+	for shown, want := range map[gossip.Alive]gallery.StoreState{
+		gossip.IsAlive:   gallery.StoreOK,
+		gossip.IsUnknown: gallery.StoreOK, // this node has just started
+		gossip.IsDead:    gallery.StoreUnavailable,
+	} {
+		seen := DisplayState{Observed: &ObservedState{Raft: sight{leader: true}}, Nodes: otherNodeIs(shown)}.correct(v)
+		if got, _ := seen.Store("far").Condition(); got != want || !seen.Store("own").Readable() {
+			t.Errorf("%s: the store is %s, want %s, and the other is %+v", shown, got, want, seen.Store("own"))
+		}
+	}
+}
+
+func TestWithoutALeaderStoresAreAsTheNodeSeesThem(t *testing.T) {
+	v := twoStores(t)
 	for s, want := range map[sight][2]bool{
 		{leader: true}:                {true, true},
 		{open: true}:                  {true, false},
