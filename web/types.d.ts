@@ -6,8 +6,8 @@ type Tone = 'ok' | 'info' | 'warn' | 'bad' | 'plain';
 type Can = (action: string) => boolean;
 type List<T> = { value: T[]; nextLink?: string };
 
-/** What a view returns. It is loaded again after refreshSeconds (default 5). */
-interface View { title: string; content: Child; refreshSeconds?: number }
+/** What a view returns. It is loaded again after refreshSeconds (default 5), unless the node refused to send its data. */
+interface View { title: string; content: Child; refreshSeconds?: number; refused?: boolean }
 
 interface Page<T> { rows: T[]; total: number; page: number; pages: number; scope: string }
 interface GalleryRow {
@@ -22,12 +22,13 @@ interface ImageRow extends Summary { name: string; osType: string; newest?: Vers
 interface VersionPage extends Page<VersionRow>, Summary {
   retention: RetentionPolicy; retentionBlocked?: string; encrypted: number; signed: number; rollouts?: Rollout[];
   lastRollouts?: Record<string, RolloutRef>; mirrorProblem?: string; movableChannels?: string[];
+  locks?: { levels?: string[]; versions: number };
 }
 interface VersionRow {
   subscription: string; gallery: string; image: string; name: string; size: number; published: string; error?: string;
   excluded?: boolean; importing?: boolean; revoked?: boolean; encrypted?: boolean; signed?: boolean; endOfLife?: string;
   downloads?: number; lastDownloaded?: string; regions: number; complete: number; cells: Cell[];
-  publisher?: string; tags?: string[]; moreTags?: number; failedRollout?: string; imports?: ImportStatus[];
+  publisher?: string; tags?: string[]; moreTags?: number; failedRollout?: string; imports?: ImportStatus[]; locked?: boolean;
 }
 interface SharedVersionRow {
   name: string; size: number; published: string; endOfLife?: string; excluded?: boolean; aliases?: Summary['aliases'];
@@ -55,14 +56,14 @@ interface HostProblems { subscription: string; image?: string; counts: HostCount
 interface Host {
   name: string; scope: string[]; lapsed?: string[]; labels?: Record<string, string>; created?: string; etag: string; state: string;
   lastContact?: string; region?: string; hostname?: string; agent?: string; platform?: string; duplicate?: boolean; images?: HostImage[];
-  pins?: Record<string, string>; events?: HostEvent[]; servedFrom?: string; oldAgent?: boolean;
+  pins?: Record<string, string>; events?: HostEvent[]; servedFrom?: string; oldAgent?: boolean; lastContactUncertain?: boolean;
 }
 interface HostJoinToken { secret: string; scope: string[]; addresses?: string[]; region?: string; nodes?: { url: string }[] }
 interface HostEvent { time: string; kind: string; follow?: string; version?: string; error?: string }
 interface HostImage {
   follow: string; driver: string; state: string; current?: string; wanted?: string; versions?: { version: string; withdrawn?: boolean }[];
   obstacle?: string; revoked?: string[]; error?: string; lastError?: string; errorTime?: string; pinned?: boolean; wave?: number; window?: string;
-  awaitsRollout?: string;
+  awaitsRollout?: string; unreleased?: boolean;
   halted?: boolean; errorCode?: string; check?: string;
 }
 interface HostList { value: Host[] | null; next?: string; counts: HostCounts }
@@ -173,7 +174,7 @@ interface Mirror {
   keyring?: string; waiting?: string; offered?: string; offeredRevoked?: boolean; passedOver?: string;
 }
 
-interface Token { id: string; name: string; principal?: string; secret?: string; created: string; expires?: string }
+interface Token { id: string; name: string; principal?: string; secret?: string; created: string; expires?: string; obstacle?: string }
 interface Principal {
   id: string; tenant: string; kind: string; name: string; clientId?: string; userName?: string; issuer?: string; subject?: string;
   groups?: string[]; secrets?: ClientSecret[]; disabled?: boolean; created: string; loginName?: string; issuerRemoved?: boolean;

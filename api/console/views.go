@@ -35,8 +35,8 @@ type Views interface {
 	Search(context.Context, Query) (Page[Match], error)
 	Attention(context.Context, Query) (Attention, error)
 	Assignments(context.Context, Query) (Page[v1.Assignment], error)
-	// HostCAs returns the cluster's CAs in PEM, for the file of a new host.
-	HostCAs(context.Context, Query) ([]string, error)
+	// CAs returns the cluster's CA certificates in PEM, for commands that the user runs on other machines.
+	CAs(context.Context, Query) ([]string, error)
 }
 
 // Query selects a page.
@@ -61,6 +61,12 @@ type GalleryPage struct {
 	Groups []string `json:"groups,omitempty"` // resource groups in which the caller may create a gallery
 }
 
+// ImageLocks summarizes the locks that concern an image.
+type ImageLocks struct {
+	Levels   []gallery.LockLevel `json:"levels,omitempty"` // of the locks on the image and above it
+	Versions int                 `json:"versions"`         // that have a lock of their own
+}
+
 // VersionPage is a page of versions, with facts about all versions of their image.
 type VersionPage struct {
 	Page[Version]
@@ -68,6 +74,8 @@ type VersionPage struct {
 	Retention v1.RetentionPolicy `json:"retention"`
 	Encrypted int                `json:"encrypted"` // versions
 	Signed    int                `json:"signed"`    // versions
+
+	Locks *ImageLocks `json:"locks,omitempty"` // absent if the caller may not read them
 
 	RetentionBlocked string `json:"retentionBlocked,omitempty"` // why the image keeps more than its policy allows
 	MirrorProblem    string `json:"mirrorProblem,omitempty"`    // why its mirror does not keep it current
@@ -186,6 +194,7 @@ type Version struct {
 	Publisher string   `json:"publisher,omitempty"`
 	Tags      []string `json:"tags,omitempty"` // the first few, as KEY=VALUE
 	MoreTags  int      `json:"moreTags,omitempty"`
+	Locked    bool     `json:"locked,omitempty"` // by its own lock or an inherited one
 
 	Downloads      int64     `json:"downloads,omitempty"`
 	LastDownloaded time.Time `json:"lastDownloaded,omitzero"`
@@ -283,7 +292,7 @@ func (h *handler) views() http.Handler {
 	mux.Handle("GET /ui/data/search", h.serve(view(h.o.Views.Search)))
 	mux.Handle("GET /ui/data/attention", h.serve(view(h.o.Views.Attention)))
 	mux.Handle("GET /ui/data/assignments", h.serve(view(h.o.Views.Assignments)))
-	mux.Handle("GET /ui/data/host-cas", h.serve(view(h.o.Views.HostCAs)))
+	mux.Handle("GET /ui/data/cas", h.serve(view(h.o.Views.CAs)))
 	return mux
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"loggia/api/authn"
+	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -76,7 +77,11 @@ func (h *Handler) PromoteMember(r *http.Request, in v1.PromoteRequest) error {
 
 func (h *Handler) ListTokens(r *http.Request) (v1.List[v1.Token], error) {
 	all, err := h.s.Identity.Tokens(r.Context())
-	return list(each(all, showToken)), err
+	return list(each(all, func(t resource.Token) v1.Token {
+		out := showToken(t.AccessToken)
+		out.Obstacle = t.Obstacle
+		return out
+	})), err
 }
 
 func (h *Handler) CreateToken(r *http.Request, in v1.TokenRequest) (v1.Token, error) {

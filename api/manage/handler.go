@@ -134,7 +134,7 @@ type ClusterService interface {
 
 // TokenService is what the access token routes need.
 type TokenService interface {
-	Tokens(ctx context.Context) ([]gallery.AccessToken, error)
+	Tokens(ctx context.Context) ([]resource.Token, error)
 	CreateToken(ctx context.Context, name, principal, ttl string) (gallery.AccessToken, string, error)
 	DeleteToken(ctx context.Context, id string) error
 	TokenDependents(ctx context.Context, id gallery.TokenID) (v1.TokenDependents, error)

@@ -1,8 +1,11 @@
 package manage
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"loggia/api/resource"
@@ -18,7 +21,7 @@ func sharedRequest(r *http.Request) (gallery.SharedRef, resource.SharedQuery, bo
 		resource.IsSharedRoute(r.Context())
 }
 
-// ListCatalog lists each image that is shared with the caller and has a latest version.
+// ListCatalog lists each image that is shared with the caller and released as latest or through a channel.
 func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], err error) {
 	ctx := r.Context()
 	kind := gallery.SharedKind(r.PathValue("kind"))
@@ -40,7 +43,7 @@ func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], er
 			return out, err
 		}
 		for _, image := range images {
-			latest, err := h.s.Sharing.SharedVersion(ctx, image.Ref, q)
+			latest, err := h.releasedVersion(ctx, image.Ref, q)
 			if errors.Is(err, gallery.ErrNotFound) {
 				continue
 			} else if err != nil {
@@ -56,6 +59,22 @@ func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], er
 		}
 	}
 	return list(all), nil
+}
+
+// releasedVersion returns an image's latest version, or else the highest that a channel serves.
+func (h *Handler) releasedVersion(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedVersion, error) {
+	latest, noLatest := h.s.Sharing.SharedVersion(ctx, ref, q)
+	if !errors.Is(noLatest, gallery.ErrNotFound) {
+		return latest, noLatest
+	}
+	versions, err := h.s.Sharing.SharedVersions(ctx, ref, q)
+	inRegion := func(a gallery.Alias) bool { return q.Region == "" || slices.Contains(a.Regions, q.Region) }
+	for _, version := range slices.Backward(versions) {
+		if slices.ContainsFunc(version.Aliases, inRegion) {
+			return version, nil
+		}
+	}
+	return latest, cmp.Or(err, noLatest)
 }
 
 func toSharedImage(i resource.SharedImage) v1.Image {

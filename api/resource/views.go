@@ -111,6 +111,12 @@ type Principal struct {
 	IssuerName string
 }
 
+// Token is an access token with the reason why it is refused, which is empty if it works.
+type Token struct {
+	gallery.AccessToken
+	Obstacle string
+}
+
 // Assignment is a role assignment with the names of what it refers to. A name that is unknown or hidden is empty.
 type Assignment struct {
 	gallery.RoleAssignment

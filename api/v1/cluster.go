@@ -70,6 +70,8 @@ type Token struct {
 	Secret    string    `json:"secret,omitempty"`
 	Created   time.Time `json:"created"`
 	Expires   time.Time `json:"expires,omitzero"`
+	// Obstacle says why a listed token is refused: it has expired, or its principal is disabled.
+	Obstacle string `json:"obstacle,omitempty"`
 	// Node and Region are set if the token was written to, or issued from, a data directory at cluster version 18 or later.
 	Node   string `json:"node,omitempty"`
 	Region string `json:"region,omitempty"`

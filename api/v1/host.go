@@ -23,6 +23,9 @@ type Host struct {
 	Created time.Time         `json:"created,omitzero"`
 	ETag    string            `json:"etag,omitempty"` // of the scope, the labels and the credential
 
+	// LastContactUncertain means that there may have been contacts after LastContact, as after a change of leader.
+	LastContactUncertain bool `json:"lastContactUncertain,omitempty"`
+
 	State       string      `json:"state"`
 	LastContact time.Time   `json:"lastContact,omitzero"`
 	Region      string      `json:"region,omitempty"`     // in which its names are resolved
@@ -61,6 +64,8 @@ type HostImage struct {
 	Pinned   bool     `json:"pinned,omitempty"`   // Wanted is the host's pin
 	Wave     int      `json:"wave,omitempty"`     // of the channel's active rollout, from 1, once that wave has started
 	Halted   bool     `json:"halted,omitempty"`   // Current is the version of a halted rollout
+	// Unreleased means that the host waits because nothing is released for it, as when its channel does not exist.
+	Unreleased bool `json:"unreleased,omitempty"`
 	// AwaitsRollout is the version of an active rollout that is not released to the host yet.
 	AwaitsRollout string `json:"awaitsRollout,omitempty"`
 }

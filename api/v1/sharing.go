@@ -2,7 +2,8 @@ package v1
 
 import "time"
 
-// CatalogImage is an image of a shared or community gallery with its latest version.
+// CatalogImage is an image of a shared or community gallery with its latest version. For an image without one, Latest
+// is the highest version that a channel serves.
 type CatalogImage struct {
 	Image                    // Gallery is shared:NAME or community:NAME, and ID is the unique id
 	Latest           Version `json:"latest"`

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"loggia/api/console"
+	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
 )
@@ -29,4 +30,21 @@ func TestGalleryListHasAnonymousFeeds(t *testing.T) {
 			t.Errorf("with the feed %s: %+v", name, row)
 		}
 	}
+}
+
+func TestGalleryWithoutRecipientsIsPrivate(t *testing.T) {
+	c, views, image := newViews(t)
+	expect := func(want string) {
+		t.Helper()
+		page, err := views.Galleries(c.Operator, console.Query{Subscription: memservice.Subscription})
+		c.Must(nil, err)
+		if got := page.Rows[0].Sharing; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	_, recipient := newConsumer(c, image)
+	expect("Groups")
+	update := gallery.SharingUpdate{Operation: gallery.ShareRemove, Subscriptions: []gallery.SubscriptionID{recipient}}
+	c.Must(nil, c.Sharing.ShareGallery(c.Operator, image.Ref.GalleryRef, update, resource.Write{}))
+	expect("Private")
 }

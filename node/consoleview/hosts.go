@@ -86,13 +86,9 @@ func (r *reader) stoppedRollouts(now time.Time) (out []console.StoppedRollout) {
 	return out
 }
 
-// HostCAs implements console.Views.
-func (s Views) HostCAs(ctx context.Context, q console.Query) ([]string, error) {
-	r := s.reader(ctx)
-	if !r.allowed(q.Subscription, gallery.HostType+"/write", q.Subscription.Scope()) {
-		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Message: "adding a host needs " + gallery.HostType + "/write"}
-	}
-	return reach.CAs(r.view), nil
+// CAs implements console.Views. The certificates are public.
+func (s Views) CAs(context.Context, console.Query) ([]string, error) {
+	return reach.CAs(s.State.View()), nil
 }
 
 // hostProblems has an entry for each subscription whose hosts need attention. A caller who may not read its hosts gets

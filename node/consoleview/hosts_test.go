@@ -93,11 +93,11 @@ func TestHostSearchAndStoppedRolloutsForEachRole(t *testing.T) {
 		ctx  context.Context
 		want string // hosts found, failed hosts, stopped rollouts, last rollouts, and whether it gets the CAs
 	}{
-		"operator":     {c.Operator, "1 2 1 1 true"},
-		"subscription": {c.As("", "Reader", memservice.Subscription.Scope()), "1 2 1 1 false"},
-		"image":        {c.As("", "Reader", image.Scope()), "0 0 1 1 false"},
-		"consumer":     {consumer, "0 0 0 0 false"},
-		"other tenant": {c.As("other", "Owner", stranger.Scope()), "0 0 0 0 false"},
+		"operator":     {c.Operator, "1 2 1 1"},
+		"subscription": {c.As("", "Reader", memservice.Subscription.Scope()), "1 2 1 1"},
+		"image":        {c.As("", "Reader", image.Scope()), "0 0 1 1"},
+		"consumer":     {consumer, "0 0 0 0"},
+		"other tenant": {c.As("other", "Owner", stranger.Scope()), "0 0 0 0"},
 	} {
 		q := console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i", Search: "berlin -1"}
 		found, err := views.Search(test.ctx, q)
@@ -105,8 +105,7 @@ func TestHostSearchAndStoppedRolloutsForEachRole(t *testing.T) {
 		attention, err := views.Attention(test.ctx, q)
 		c.Must(nil, err)
 		versions, _ := views.Versions(test.ctx, q)
-		_, err = views.HostCAs(test.ctx, q)
-		got := fmt.Sprint(found.Total, attention.AllHosts.Failed, attention.StoppedRollouts.Total, len(versions.LastRollouts), err == nil)
+		got := fmt.Sprint(found.Total, attention.AllHosts.Failed, attention.StoppedRollouts.Total, len(versions.LastRollouts))
 		if got != test.want {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}

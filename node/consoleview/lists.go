@@ -2,7 +2,6 @@
 package consoleview
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -59,7 +58,7 @@ func (s Views) Galleries(ctx context.Context, q console.Query) (console.GalleryP
 			row.Location = string(g.Location)
 			row.Description = g.Description
 			tags = g.Tags
-			row.Sharing = string(cmp.Or(g.Sharing.Mode, gallery.SharingPrivate))
+			row.Sharing = string(sharingInEffect(g.Sharing))
 			feeds := r.view.FeedsOfGallery(g.Ref)
 			row.Feeds, row.Anonymous = len(feeds), slices.ContainsFunc(feeds, (*gallery.Feed).Anonymous)
 		} else if row.Images == 0 {
@@ -70,6 +69,14 @@ func (s Views) Galleries(ctx context.Context, q console.Query) (console.GalleryP
 		}
 	}
 	return console.GalleryPage{Page: paged(rows, q.Page, same), Groups: r.groupsForGallery(q.Subscription)}, nil
+}
+
+// sharingInEffect calls a gallery private while its sharing mode gives nobody access.
+func sharingInEffect(s gallery.Sharing) gallery.SharingMode {
+	if !s.Public && len(s.Subscriptions)+len(s.Tenants) == 0 {
+		return gallery.SharingPrivate
+	}
+	return s.Mode
 }
 
 // Images lists the image and application definitions of a gallery.
@@ -142,6 +149,8 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 		}
 	}
 
+	page.Locks = r.locks(image, versions)
+
 	versions = slices.DeleteFunc(versions, func(v *gallery.ImageVersion) bool {
 		return q.Search != "" && !matches(q.Search, v.Tags, v.Ref.Version.String(), r.publisher(v))
 	})
@@ -150,6 +159,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 	page.Page = paged(versions, q.Page, func(v *gallery.ImageVersion) console.Version {
 		row := summarize(r.view, v, describe(v))
 		row.Publisher = r.publisher(v)
+		row.Locked = page.Locks != nil && len(r.view.Locks(v.Scope(), false)) > 0
 		row.Tags, row.MoreTags = rowTags(v.Tags, q.Search)
 		if all := aliases(v); len(all) > 0 && all[0].Selector == (gallery.Selector{}) {
 			for i, cell := range row.Cells {

@@ -120,6 +120,25 @@ func (r *reader) aliases(i *gallery.Image, versions []*gallery.ImageVersion) (ou
 	return out
 }
 
+// locks summarizes the locks of an image and its versions. It returns nil if the caller may not read them.
+func (r *reader) locks(i *gallery.Image, versions []*gallery.ImageVersion) *console.ImageLocks {
+	if !r.allowed(i.Ref.Subscription, "Microsoft.Authorization/locks/read", i.Scope()) {
+		return nil
+	}
+	var out console.ImageLocks
+	for _, lock := range r.view.Locks(i.Scope(), false) {
+		if !slices.Contains(out.Levels, lock.Level) {
+			out.Levels = append(out.Levels, lock.Level)
+		}
+	}
+	for _, v := range versions {
+		if len(r.view.LocksAt(v.Scope())) > 0 {
+			out.Versions++
+		}
+	}
+	return &out
+}
+
 // groupsForGallery lists the resource groups in which the caller may create a gallery. The default group need not exist.
 func (r *reader) groupsForGallery(sub gallery.SubscriptionID) (names []string) {
 	groups := []gallery.GroupRef{{Subscription: sub, Group: gallery.DefaultGroup}}

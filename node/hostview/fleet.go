@@ -258,6 +258,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 		}
 
 		image.Pinned = e.pinned
+		image.Unreleased = e.state == v1.HostUpdating && e.version == "" && !r.Retired
 		if e.name.rollout != nil && !e.pinned && !r.Retired {
 			image.AwaitsRollout = e.awaitedRollout()
 			image.Halted = e.name.rollout.State == gallery.RolloutHalted && r.Current == e.name.rollout.Version.String()

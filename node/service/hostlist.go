@@ -125,6 +125,7 @@ func (s *Hosts) mayAt(ctx context.Context, v *state.View, sub gallery.Subscripti
 }
 
 // addContacts brings the last contacts up to date, since the state has only those of the last changes.
+// A new leader does not know the contacts that were lost with the old one.
 func (s *Hosts) addContacts(ctx context.Context, sub gallery.SubscriptionID, hosts []v1.Host) {
 	if !slices.ContainsFunc(hosts, func(h v1.Host) bool { return h.State != v1.HostNew }) {
 		return
@@ -134,8 +135,12 @@ func (s *Hosts) addContacts(ctx context.Context, sub gallery.SubscriptionID, hos
 		refs[i] = gallery.HostRef{Subscription: sub, Name: host.Name}
 	}
 	for i, contact := range s.o.Fleet.LastContacts(ctx, refs) {
-		if i < len(hosts) && hosts[i].State != v1.HostNew && contact.After(hosts[i].LastContact) {
-			hosts[i].LastContact = contact.UTC()
+		switch host := &hosts[i]; {
+		case host.State == v1.HostNew:
+		case contact.IsZero():
+			host.LastContactUncertain = host.State != v1.HostOffline
+		case contact.After(host.LastContact):
+			host.LastContact = contact.UTC()
 		}
 	}
 }

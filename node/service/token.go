@@ -3,13 +3,13 @@ package service
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
 	"loggia/api/audit"
 	"loggia/api/authn"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -19,9 +19,24 @@ import (
 
 const actionReadMirror = "Microsoft.Compute/galleries/images/read"
 
-func (s *Identity) Tokens(ctx context.Context) ([]gallery.AccessToken, error) {
+func (s *Identity) Tokens(ctx context.Context) (out []resource.Token, err error) {
 	v := s.o.State.View()
-	return slices.DeleteFunc(values(v.AccessTokens()), func(t gallery.AccessToken) bool { return !s.mayTouch(ctx, v, &t) }), nil
+	for _, t := range v.AccessTokens() {
+		if s.mayTouch(ctx, v, t) {
+			out = append(out, resource.Token{AccessToken: *t, Obstacle: tokenObstacle(v, t)})
+		}
+	}
+	return out, nil
+}
+
+func tokenObstacle(v *state.View, t *gallery.AccessToken) string {
+	switch owner := v.Principal(t.Owner); {
+	case t.Expired(time.Now()):
+		return "expired"
+	case owner != nil && owner.Disabled:
+		return "principal disabled"
+	}
+	return ""
 }
 
 // CreateToken implements manage.Services.Identity. It also returns the token's text.

@@ -70,7 +70,7 @@ function show(view, loaded) {
 
 /** @param {unknown} error */
 function showError(error) {
-  if (shown.loaded && shown.page === currentPage() && !(error instanceof ApiError && error.status === 404)) {
+  if (shown.loaded && shown.page === currentPage() && !(error instanceof ApiError && [403, 404].includes(error.status))) {
     patch(byId('freshness'), freshness({ error, since: shown.loaded }));
     return;
   }
@@ -89,25 +89,30 @@ async function showLogin(error) {
 
 const closeDialog = () => document.querySelector('dialog')?.close();
 
-async function render() {
+/** @param {boolean} sessionOnly keeps the page and checks only the session, since each refused request adds to the activity log */
+async function poll(sessionOnly) {
   const own = ++generation;
   const started = Date.now();
   clearTimeout(timer);
-  const [result] = await Promise.allSettled([loadView()]);
+  const [result] = await Promise.allSettled([sessionOnly ? loadSession() : loadView()]);
   if (own !== generation) return;
   let seconds = 5;
-  if (result.status === 'fulfilled') {
+  let refused = sessionOnly;
+  if (result.status === 'fulfilled' && result.value) {
     show(result.value, started);
     seconds = result.value.refreshSeconds ?? seconds;
-  } else if (result.reason.status === 401) {
+    refused = Boolean(result.value.refused);
+  } else if (result.status === 'rejected' && result.reason.status === 401) {
     return showLogin(session.user && 'Your session has ended. Log in again.');
-  } else {
+  } else if (result.status === 'rejected' && !sessionOnly) {
     showError(result.reason);
-    if (result.reason.status === 403) return; // each retry would add to the activity log
+    refused = result.reason.status === 403;
   }
   // A slow node is polled less often.
-  timer = setTimeout(() => document.hidden || render(), Math.max(seconds * 1000, 2 * (Date.now() - started)));
+  timer = setTimeout(() => document.hidden || poll(refused), Math.max(seconds * 1000, 2 * (Date.now() - started)));
 }
+
+const render = () => poll(false);
 
 /** @param {MouseEvent} event */
 function followLink(event) {

@@ -45,6 +45,9 @@ async function findFaults() {
   return [
     ...violations.map(({ impact, id, nodes }) => `${impact} ${id}: ${nodes[0].html} ${nodes[0].failureSummary}`),
     ...offScreen.map((control) => `off screen: ${control.localName} ${control.ariaLabel ?? control.textContent}`),
+    ...[...document.querySelectorAll('main .scroll')].filter((table) => table.scrollWidth > table.clientWidth)
+      .map((table) => `the table ${table.ariaLabel} is ${table.scrollWidth - table.clientWidth} px too wide`),
+    ...document.querySelector('main').offsetTop > innerHeight / 10 ? ['the navigation takes more than 10% of the first screen'] : [],
     ...document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : [],
   ];
 }

@@ -89,7 +89,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
       return page.evaluate(() => navigator.clipboard.readText());
     };
     const curl = await copySnippet();
-    await cluster.sh(`mkdir curl; cd curl; export CURL_CA_BUNDLE=$LOGGIA_CACERT\n${curl}\ncmp debian-1.0.0.qcow2 ../fetched.qcow2`);
+    await cluster.sh(`mkdir curl; cd curl; ${curl}\ncmp debian-1.0.0.qcow2 ../fetched.qcow2`);
     for (const platform of (await page.getByRole('navigation', { name: 'Platform' }).getByRole('link').allTextContents()).slice(1)) {
       await follow(platform);
       await page.locator('[aria-current]', { hasText: platform }).waitFor();
@@ -100,7 +100,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     assert.ok(!(await page.locator('body').innerText()).includes(secret));
     await press('Rotate secret');
     await submit();
-    await assert.rejects(cluster.sh(`cd curl; export CURL_CA_BUNDLE=$LOGGIA_CACERT\n${curl}`), /401/);
+    await assert.rejects(cluster.sh(`cd curl; ${curl}`), /401/);
     await follow('Feeds');
     await see('private', row('golden'));
     await check('feeds');

@@ -1,16 +1,22 @@
 // Runs the feed snippets in a shell whose programs are stand-ins that print their arguments.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { test } from 'node:test';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
 import { listedNameOf, PLATFORMS } from '../static/views/feed-snippets.js';
+
+const cwd = mkdtempSync(join(tmpdir(), 'loggia-snippets-'));
+after(() => rmSync(cwd, { recursive: true }));
 
 const feed = /** @type {Feed} */ ({ name: 'golden', secret: 'SECRET', filesUrl: 'FILES', registry: 'HOST/golden', simplestreamsUrl: 'STREAMS' });
 
 /** @param {string} platform @param {string} curl the body of the shell function */
 function run(platform, curl = 'echo SUM/URL name') {
-  const snippet = PLATFORMS.find(({ name }) => name === platform)?.snippet({ feed, image: 'Debian', listedName: 'debian', release: 'stable' });
+  const snippet = PLATFORMS.find(({ name }) => name === platform)?.snippet({ feed, image: 'Debian', listedName: 'debian', release: 'stable', cas: 'PEM' });
   const programs = ['kubectl', 'incus', 'pvesh', 'glance', 'sha256sum'].map((name) => `${name}() { echo ${name} "$@"; cat; }`);
-  return spawnSync('sh', ['-c', [...programs, `curl() { ${curl}; }`, snippet].join('\n')], { encoding: 'utf8', input: '' });
+  return spawnSync('sh', ['-c', [...programs, `curl() { ${curl}; }`, snippet].join('\n')], { encoding: 'utf8', input: '', cwd });
 }
 
 test('a snippet stops when the URL or the checksum cannot be fetched', () => {

@@ -79,10 +79,18 @@ export function table(label, columns, rows, whenEmpty) {
   if (!rows.length) return whenEmpty;
   return h('div.scroll', { role: 'region', 'aria-label': label, tabindex: 0 },
     h('table', {},
-      h('thead', {}, h('tr', {}, columns.map((name) => h('th', { scope: 'col' }, name || h('span.offscreen', {}, 'Actions'))))),
+      h('thead', {}, h('tr', {}, columns.map((name) => wrapIfLong(h('th', { scope: 'col' }, name || h('span.offscreen', {}, 'Actions')))))),
       h('tbody', {}, rows.map(([first, ...cells]) =>
-        h('tr', {}, h('th', { scope: 'row' }, first),
-          cells.map((cell, i) => h(columns[i + 1] ? 'td' : 'td.end', { 'data-label': columns[i + 1] }, cell)))))));
+        h('tr', {}, wrapIfLong(h('th', { scope: 'row' }, first)),
+          cells.map((cell, i) => wrapIfLong(h(columns[i + 1] ? 'td' : 'td.end', { 'data-label': columns[i + 1] }, cell))))))));
+}
+
+const MAX_UNWRAPPED = 20; // characters, enough for a date and time
+
+/** Only cells with much text give up width when a table does not fit. @template {Element} T @param {T} cell */
+function wrapIfLong(cell) {
+  cell.classList.toggle('long', !cell.matches('.end') && String(cell.textContent).length > MAX_UNWRAPPED);
+  return cell;
 }
 
 /** @param {{page: number, pages: number, total: number}} list @param {string} name of the address's parameter */

@@ -1,7 +1,7 @@
 import { v1 } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { scopeName } from '../lib/format.js';
 import { filterMenu, searchBox } from '../lib/forms.js';
+import { directory, labels, scopeLabel } from '../lib/labels.js';
 import { param, withParams } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, card, copyable, detail, empty, heading, link, table, time } from '../lib/widgets.js';
@@ -18,6 +18,8 @@ export default async function activity() {
   const { value, next } = await v1('/activity', { params: { ...filters, since, before: param('before'), limit: 50 } });
   // The log has the order of arrival, and nodes report downloads and denied requests a little later.
   const events = (value ?? []).sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+  const label = labels(await directory('principals'));
+  const resourceLabel = (/** @type {string} */ id) => scopeLabel(id).replace(/(?<=^principals\/)[^/]+/, label);
   const controls = [
     filterMenu('Period', 'hours', [['', 'Any time'], ['1', 'Last hour'], ['24', 'Last day'], ['168', 'Last 7 days'], ['720', 'Last 30 days']]),
     filterMenu('Category', 'category',
@@ -31,10 +33,10 @@ export default async function activity() {
     refreshSeconds: 15,
     content: [
       heading('Activity', filters.scope
-        ? [`Events of ${scopeName(filters.scope)}. `, link(withParams({ scope: '', before: '' }), 'Show all resources')]
+        ? [`Events of ${resourceLabel(filters.scope)}. `, link(withParams({ scope: '', before: '' }), 'Show all resources')]
         : 'Changes, downloads and denied requests in all subscriptions that you can read.'),
       card('Events', controls,
-        table('Events', ['Time', 'Operation', 'Resource', 'Caller', 'Status'], events.map(eventRow),
+        table('Events', ['Time', 'Operation', 'Resource', 'Caller', 'Status'], events.map((event) => eventRow(event, resourceLabel)),
           empty('No events on this page', next ? 'Older events may match.' : 'Remove a filter or choose a longer period.')),
         (next || param('before')) && h('nav.pager', { 'aria-label': 'Pages' },
           param('before') && link(withParams({ before: '' }), 'Newest'), next && link(withParams({ before: next }), 'Older')),
@@ -44,12 +46,12 @@ export default async function activity() {
   };
 }
 
-/** @param {ActivityEvent} event */
-function eventRow({ operation, resourceId, status, ...event }) {
+/** @param {ActivityEvent} event @param {(id: string) => string} resourceLabel */
+function eventRow({ operation, resourceId, status, ...event }, resourceLabel) {
   return [
     time(event.time),
     h('div.prose', { title: operation }, describe(operation, event.note)),
-    h('div.prose', { title: resourceId }, link(withParams({ scope: resourceId, before: '' }), scopeName(resourceId))),
+    h('div.prose', { title: resourceId }, link(withParams({ scope: resourceId, before: '' }), resourceLabel(resourceId))),
     [h('div.prose', {}, event.callerName ?? event.caller ?? '–'), detail(event.address)],
     [badge(TONES[status], status), event.count > 1 && ` × ${event.count}`, detail(event.code)],
   ];

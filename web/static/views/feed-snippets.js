@@ -1,7 +1,7 @@
 // Commands that read a feed, as in docs/platforms. They are written for a POSIX shell.
 import { shellWord } from '../lib/format.js';
 
-/** @typedef {{feed: Feed, image: string, listedName: string, release: string}} Source */
+/** @typedef {{feed: Feed, image: string, listedName: string, release: string, cas?: string}} Source the CAs are in PEM */
 
 /** Empty for an anonymous feed. @param {Feed} feed */
 const secretOf = (feed) => (feed.anonymous ? '' : feed.secret ?? 'SECRET');
@@ -25,11 +25,19 @@ const reference = ({ feed, listedName, release }) => `${feed.registry}/${listedN
 /** A Kubernetes name. @param {string} image */
 const objectName = (image) => image.toLowerCase().replace(/[^a-z0-9]+/g, '-');
 
-/** Sets URL to the version's own file, which never changes. The next line runs only on success. @param {Source} source */
-const resolve = (source) => `URL=$(curl -fsS -o /dev/null -w '%{redirect_url}' ${shellWord(fileURL(source))}) &&`;
+const CA_FILE = 'loggia-ca.crt';
 
-/** Sets SUM to the checksum line of URL, likewise. @param {string} algorithm */
-const fetchChecksum = (algorithm) => `SUM=$(curl -fsS "$URL.${algorithm}") &&`;
+/** Saves the cluster's CAs on the machine that runs the snippet. @param {Source} source */
+const saveCAs = ({ cas }) => Boolean(cas) && `echo ${shellWord(cas ?? '')} >${CA_FILE} &&`;
+
+/** It also trusts the system's CAs, for a load balancer or a certificate of the operator's own. @param {Source} source */
+const curl = ({ cas }) => (cas ? `curl --cacert ${CA_FILE} --capath /etc/ssl/certs` : 'curl');
+
+/** Sets URL to the version's own file, which never changes. The next line runs only on success. @param {Source} source */
+const resolve = (source) => lines(saveCAs(source), `URL=$(${curl(source)} -fsS -o /dev/null -w '%{redirect_url}' ${shellWord(fileURL(source))}) &&`);
+
+/** Sets SUM to the checksum line of URL, likewise. @param {Source} source @param {string} algorithm */
+const fetchChecksum = (source, algorithm) => `SUM=$(${curl(source)} -fsS "$URL.${algorithm}") &&`;
 const CHECKSUM = '${SUM%% *}';
 
 /** @param {...(string | false)} parts */
@@ -40,7 +48,7 @@ export const PLATFORMS = [
   {
     name: 'curl',
     note: 'Downloads the disk and verifies it.',
-    snippet: (source) => lines(resolve(source), 'curl -f --compressed -O "$URL" &&', 'curl -fsS "$URL.sha256" | sha256sum -c'),
+    snippet: (source) => lines(resolve(source), `${curl(source)} -f --compressed -O "$URL" &&`, `${curl(source)} -fsS "$URL.sha256" | sha256sum -c`),
   },
   {
     name: 'KubeVirt',
@@ -50,11 +58,12 @@ export const PLATFORMS = [
       const secretName = `loggia-${objectName(source.feed.name)}`;
       /** The import runs in the current namespace, and the poller in CDI's. @param {string} command */
       const inBothNamespaces = (command) => lines(command, `${command} --namespace cdi`);
-      return lines(inBothNamespaces('kubectl create configmap loggia-ca --from-file=ca.crt="$LOGGIA_CACERT"'),
+      return lines(saveCAs(source), Boolean(source.cas) && inBothNamespaces(`kubectl create configmap loggia-ca --from-file=ca.crt=${CA_FILE}`),
         secret && inBothNamespaces(`kubectl create secret generic ${secretName} --from-literal=accessKeyId=feed --from-literal=secretKey=${secret}`),
         'kubectl apply -f - <<YAML', 'apiVersion: cdi.kubevirt.io/v1beta1', 'kind: DataImportCron', `metadata: {name: "${name}"}`, 'spec:',
         '  schedule: "17 * * * *"', `  managedDataSource: "${name}"`, '  template:', '    spec:', '      source:', '        registry:',
-        `          url: docker://${reference(source)}`, secret && `          secretRef: ${secretName}`, '          certConfigMap: loggia-ca',
+        `          url: docker://${reference(source)}`, secret && `          secretRef: ${secretName}`,
+        Boolean(source.cas) && '          certConfigMap: loggia-ca',
         '      storage: {resources: {requests: {storage: 20Gi}}}', 'YAML');
     },
   },
@@ -69,7 +78,8 @@ export const PLATFORMS = [
   {
     name: 'Proxmox',
     note: 'Run this on a Proxmox VE node whose storage “local” allows the content type import.',
-    snippet: (source) => lines(resolve(source), fetchChecksum('sha256'), 'pvesh create "/nodes/$(hostname)/storage/local/download-url" --content import \\',
+    snippet: (source) => lines(resolve(source), fetchChecksum(source, 'sha256'),
+      'pvesh create "/nodes/$(hostname)/storage/local/download-url" --content import \\',
       `  --url "$URL" --filename "\${URL##*/}" --checksum-algorithm sha256 --checksum "${CHECKSUM}"`),
   },
   {
@@ -81,7 +91,7 @@ export const PLATFORMS = [
   {
     name: 'Harvester',
     note: 'Harvester fetches the URL again to repair a volume, so keep the feed and its secret, and lock the version.',
-    snippet: (source) => lines(resolve(source), fetchChecksum('sha512'), 'kubectl create -f - <<YAML',
+    snippet: (source) => lines(resolve(source), fetchChecksum(source, 'sha512'), 'kubectl create -f - <<YAML',
       'apiVersion: harvesterhci.io/v1beta1', 'kind: VirtualMachineImage',
       `metadata: {generateName: ${objectName(source.image)}-, namespace: default}`, 'spec:', '  displayName: ${URL##*/}', '  sourceType: download',
       '  url: $URL', `  checksum: ${CHECKSUM}`, 'YAML'),
@@ -89,7 +99,7 @@ export const PLATFORMS = [
   {
     name: 'Metal3',
     note: 'Replace node-0 with the name of your BareMetalHost.',
-    snippet: (source) => lines(resolve(source), fetchChecksum('sha256'),
+    snippet: (source) => lines(resolve(source), fetchChecksum(source, 'sha256'),
       'kubectl patch baremetalhost node-0 --type merge --patch-file /dev/stdin <<YAML', 'spec:', '  image:',
       '    url: $URL', `    checksum: ${CHECKSUM}`, '    checksumType: sha256', '    format: qcow2', 'YAML'),
   },
@@ -102,7 +112,7 @@ export const PLATFORMS = [
   {
     name: 'oras',
     note: 'Pulls the disk as a qcow2 file. skopeo, crane and containerd get a containerDisk from the same address.',
-    snippet: (source) => ['oras pull --plain-http=false', secretOf(source.feed) && `--username feed --password=${secretOf(source.feed)}`,
-      shellWord(reference(source))].filter(Boolean).join(' '),
+    snippet: (source) => lines(saveCAs(source), [source.cas && `SSL_CERT_FILE=${CA_FILE}`, 'oras pull --plain-http=false',
+      secretOf(source.feed) && `--username feed --password=${secretOf(source.feed)}`, shellWord(reference(source))].filter(Boolean).join(' ')),
   },
 ];

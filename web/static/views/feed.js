@@ -1,4 +1,4 @@
-import { v1, v1List } from '../lib/api.js';
+import { list, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { count, nameList } from '../lib/format.js';
@@ -39,10 +39,11 @@ export default async function feedView(_, name) {
   };
 }
 
-/** The secrets are copied, but never shown. @param {string} text @param {Feed} feed */
+/** The secrets and the long certificates are copied, but not shown. @param {string} text @param {Feed} feed */
 function masked(text, { secret, simplestreamsUrl }) {
+  const short = text.replace(/-----BEGIN CERTIFICATE-----[^']*/, '…certificates…');
   const secrets = secret ? [secret, simplestreamsUrl?.split('/').pop() || secret] : [];
-  return copyable(text, secrets.reduce((shown, hidden) => shown.replaceAll(hidden, '••••••••'), text));
+  return copyable(text, secrets.reduce((shown, hidden) => shown.replaceAll(hidden, '••••••••'), short));
 }
 
 /** @param {Feed} feed @param {string[]} images */
@@ -54,12 +55,15 @@ async function usageCard(feed, images) {
   const releases = names.includes('stable') ? [...new Set(['stable', 'latest', ...names])] : ['latest', ...names];
   const release = releases.includes(param('release')) ? param('release') : releases[0];
   const platform = PLATFORMS.find(({ name }) => name === param('platform')) ?? PLATFORMS[0];
-  const source = { feed, image, listedName: await listedNameOf(image), release };
+  /** @type {string[]} */
+  const cas = param('trust') ? [] : await list('cas');
+  const source = { feed, image, listedName: await listedNameOf(image), release, cas: cas.join('').trim() };
   /** @type {Version | undefined} */
   const version = await v1(resourcePath(feed.gallery, image, release)).catch(() => undefined); // the region may have none
   const served = version && !(feed.anonymous && version.encrypted);
   return card('Use it',
-    [filterMenu('Image', 'image', [['', images[0]], ...images.slice(1)]), filterMenu('Release', 'release', [['', releases[0]], ...releases.slice(1)])],
+    [filterMenu('Image', 'image', [['', images[0]], ...images.slice(1)]), filterMenu('Release', 'release', [['', releases[0]], ...releases.slice(1)]),
+      filterMenu('Certificates', 'trust', [['', 'With the cluster’s CA'], ['system', 'System CAs only']])],
     h('div.body.stack', {},
       served
         ? h('p', {}, `${release} is ${version.name} in ${session.user?.region}. `, (feed.anonymous || feed.secret) && feed.versions > 0 &&
@@ -69,7 +73,8 @@ async function usageCard(feed, images) {
       tabs('Platform', Object.fromEntries(PLATFORMS.map(({ name }) => [name, withParams({ platform: name })])), platform.name),
       h('p', {}, platform.note, !feed.anonymous && !feed.secret && ' Replace SECRET with the feed’s secret, which an owner of the gallery can see.'),
       masked(platform.snippet(source), feed),
-      detail('The client must trust the certificate of this cluster.')));
+      !['curl', 'KubeVirt', 'oras'].includes(platform.name) &&
+        detail(`${platform.name} fetches the image itself, so it must trust the certificate of this cluster.`)));
 }
 
 /** @param {Feed} feed */

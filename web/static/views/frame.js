@@ -3,6 +3,7 @@ import { request } from '../lib/api.js';
 import { byId, formValues, h, valueOf } from '../lib/dom.js';
 import { duration } from '../lib/format.js';
 import { field, select } from '../lib/forms.js';
+import { subscriptionLabel } from '../lib/labels.js';
 import { href, navigate, param, SHARED_GALLERY } from '../lib/route.js';
 import { session } from '../lib/session.js';
 import { button, errorNotice, notice } from '../lib/widgets.js';
@@ -51,23 +52,36 @@ function searchForm() {
     placeholder: label, value: location.pathname === '/ui/search' ? param('q') : '' }));
 }
 
+/** The address at which a phone's menu was opened. It closes when the address changes. */
+let menuOpenedAt = '';
+
+function menuButton() {
+  if (menuOpenedAt !== location.href) menuOpenedAt = '';
+  const onclick = (/** @type {Event} */ event) => {
+    menuOpenedAt = menuOpenedAt ? '' : location.href;
+    /** @type {Element} */ (event.currentTarget).ariaExpanded = String(Boolean(menuOpenedAt));
+  };
+  return h('button.menu', { 'type': 'button', 'aria-expanded': String(Boolean(menuOpenedAt)), 'aria-controls': 'sections', onclick }, 'Menu');
+}
+
 /** @param {Child} content */
 export function frame(content) {
   const parts = location.pathname.split('/');
   const section = location.pathname.match(`^/ui/${SHARED_GALLERY}`) ? 'catalog' : parts[8] === 'rollout' ? 'rollouts' : parts[2];
+  const ids = new Set([...session.subscriptions.map(({ subscriptionId }) => subscriptionId), param('subscription')].filter(Boolean));
   const subscriptions = select({ onchange: (event) => navigate(href(`/${section}`, { subscription: valueOf(event.target) })) },
-    session.subscriptions.map((s) => [s.subscriptionId, s.displayName]), param('subscription'));
+    [...ids].map((id) => [id, subscriptionLabel(id)]), param('subscription'));
   const themes = select({ 'aria-label': 'Theme', onchange: (event) => applyTheme(valueOf(event.target)) },
     [['system', 'Auto'], ['light', 'Light'], ['dark', 'Dark']], document.documentElement.dataset.theme);
   return h('div.frame', {},
-    h('nav.sidebar', { 'aria-label': 'Sections' },
+    h('nav.sidebar', { 'id': 'sections', 'aria-label': 'Sections' },
       h('button.offscreen', { onclick: () => byId('content').focus() }, 'Skip to content'),
       brand(),
       SECTIONS.map(({ path, label, icon }) => h('a', { href: href(`/${path}`), 'aria-current': path === section && 'page' },
         h('svg', { viewBox: '0 0 24 24', 'aria-hidden': 'true' }, h('path', { d: icon })), label))),
     h('header.topbar', {},
-      session.subscriptions.length > 0 && field('Subscription', subscriptions), searchForm(),
+      menuButton(), session.subscriptions.length > 0 && field('Subscription', subscriptions), searchForm(),
       session.user && h('span.user', {}, h('strong', {}, session.user.name), ` via ${session.user.region}`),
-      themes, button('Log out', logOut)),
+      h('div.actions', {}, themes, button('Log out', logOut))),
     h('main', { id: 'content', tabindex: -1 }, h('div.stack', { id: 'freshness' }, freshness()), content));
 }

@@ -13,7 +13,7 @@ const words = (text) => text.split(/[\s,]+/).filter(Boolean);
 
 export async function addHost() {
   /** @type {string[]} */
-  const cas = await list('host-cas');
+  const cas = await list('cas');
   confirmAction({
     title: 'Add a host',
     text: 'You get a command to paste on the host. It works once, within 24 hours.',

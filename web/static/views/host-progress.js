@@ -17,8 +17,11 @@ export const toneOf = (state) => TONES[state] ?? 'plain';
 export const stateView = (state) => h(`span.state.${toneOf(state)}`, {}, state[0].toUpperCase() + state.slice(1));
 
 /** @param {string} state of a host, or of one of its images @param {HostImage[]} [images] */
-export const hostStateView = (state, images = []) =>
-  (state === 'ready' && images.some(({ halted }) => halted) ? h('span.state.warn', {}, 'On a halted version') : stateView(state));
+export function hostStateView(state, images = []) {
+  const inState = images.filter((image) => image.state === state);
+  if (inState.length > 0 && inState.every(({ unreleased }) => unreleased)) return h('span.state.warn', {}, 'Waiting for a release');
+  return state === 'ready' && images.some(({ halted }) => halted) ? h('span.state.warn', {}, 'On a halted version') : stateView(state);
+}
 
 /**
  * Separates a check’s verdict, which is its last line, from the lines before it. Agents put a bar between them.

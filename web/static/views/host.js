@@ -62,7 +62,8 @@ function imageRow(report) {
   const held = versions.toSorted((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
   return [
     [prose(link(href(image === '*' ? resourcePath(gallery) : resourcePath(gallery, image)), displayPath(follow.split('/')))), detail(`Driver: ${driver}`)],
-    [hostStateView(state, [report]), wanted !== current && detail(wanted ? `Wants ${wanted}` : 'No version to install'),
+    [hostStateView(state, [report]), wanted && wanted !== current && detail(`Wants ${wanted}`),
+      report.unreleased && detail('Nothing is released for it'),
       report.pinned && h('div', {}, badge('warn', 'pinned')),
       report.wave && detail(link(href(rolloutPath(follow)), `In wave ${report.wave}`)),
       report.awaitsRollout && detail(link(href(rolloutPath(follow)), `Awaits the rollout of ${report.awaitsRollout}`)),
@@ -76,7 +77,7 @@ function imageRow(report) {
       : detail('None'),
     error || lastError
       ? [errorLog(error ?? lastError ?? '', Boolean(error)),
-        detail(error ? 'Failing' : 'Resolved', errorTime && [error ? ' since ' : '. It first failed ', time(errorTime)])]
+        errorTime && detail(error ? 'Failing since ' : 'First seen ', time(errorTime))]
       : detail('None'),
   ];
 }

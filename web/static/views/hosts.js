@@ -17,7 +17,10 @@ const MAX_ROW_ERROR = 120;
 const STATE_ORDER = /** @type {const} */ (['failed', 'offline', 'updating', 'new', 'ready']);
 
 /** @param {Host} host */
-export const lastContact = ({ lastContact: last }) => (last ? h('time', { datetime: last, title: last }, ago(last)) : 'Never');
+export function lastContact({ lastContact: last, lastContactUncertain }) {
+  if (lastContactUncertain) return h('span', { title: `${last} or later. The current leader has not heard from it yet.` }, 'Unknown');
+  return last ? h('time', { datetime: last, title: last }, ago(last)) : 'Never';
+}
 
 /** Each label links to the hosts that have it. @param {Host} host */
 export const labelLinks = ({ labels = {} }) =>
@@ -34,8 +37,7 @@ export default async function hostsView() {
   } catch (error) {
     if (!(error instanceof ApiError && error.status === 403)) throw error;
   }
-  // Each retry would add to the activity log.
-  return { ...view(h('div.card', {}, notAllowed(`${HOSTS}/read in this subscription`))), refreshSeconds: 3600 };
+  return { ...view(h('div.card', {}, notAllowed(`${HOSTS}/read in this subscription`))), refused: true };
 }
 
 async function hostList() {
@@ -152,9 +154,9 @@ function shortError({ obstacle, error = '', errorCode }) {
 }
 
 /** @param {HostImage} image */
-function imageLine({ follow, current, wanted, revoked, pinned, wave, awaitsRollout, window: hours }) {
+function imageLine({ follow, current, wanted, unreleased, revoked, pinned, wave, awaitsRollout, window: hours }) {
   return h('div.prose.wrap', {}, h('span.detail', {}, displayPath(follow.split('/'))),
     h('span', {}, current ?? 'none', wanted && wanted !== current && ` → ${wanted}`), revoked && badge('bad', `revoked ${revoked.join(', ')}`),
     pinned && badge('warn', 'pinned'), wave && badge('info', `wave ${wave}`), hours && badge('plain', `waits for ${hours}`),
-    awaitsRollout && badge('plain', `awaits ${awaitsRollout}`));
+    awaitsRollout && badge('plain', `awaits ${awaitsRollout}`), unreleased && badge('warn', 'nothing released'));
 }

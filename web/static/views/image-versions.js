@@ -18,8 +18,8 @@ function select(names, selected) {
   refresh();
 }
 
-/** @param {Definition} image @param {VersionPage} page @param {ManagementLock[]} locks @param {Can} can */
-export function versionsCard(image, page, locks, can) {
+/** @param {Definition} image @param {VersionPage} page @param {Can} can */
+export function versionsCard(image, page, can) {
   if (selection.image !== image.id) Object.assign(selection, { image: image.id, names: new Set() });
   const selectable = can(versionAction(image.name, 'delete'));
   const regions = regionColumns(page.rows);
@@ -28,7 +28,7 @@ export function versionsCard(image, page, locks, can) {
       h('div.prose.wrap', {}, link(href(versionPath(version)), version.name),
         (page.aliases ?? []).map(({ name, ...alias }) => alias.version === version.name && !(regions && name === 'latest') &&
           aliasBadge(name, alias.regions, version.regions)),
-        stateBadges({ ...version, locked: locks.some((lock) => lock.id.includes(`/versions/${version.name}/`)) })),
+        stateBadges(version)),
       detail(version.size > 0 && `${bytes(version.size)} · `, time(version.published)), version.publisher && detail(`by ${version.publisher}`),
       version.tags && prose(version.tags.map((tag) => h('span.tag', {}, tag)), version.moreTags && h('span.detail', {}, `+${version.moreTags}`)))),
     ...(regions?.map((region) => regionCell(version, region))

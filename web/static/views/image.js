@@ -9,7 +9,6 @@ import { cli } from '../lib/session.js';
 import { breadcrumbs, button, card, detail, facts, heading, link, notice, table, tabs, tags, time } from '../lib/widgets.js';
 import { channelsCard } from './channels.js';
 import { versionsCard } from './image-versions.js';
-import { loadLocks } from './locks.js';
 import { retentionNotice, retentionText } from './retention.js';
 
 const MAX_DELETED_ROWS = 25;
@@ -37,9 +36,9 @@ export default async function imageView(gallery, name) {
   const [page, image] = await Promise.all([list('versions', { gallery, image: name }), v1(path)]);
   const can = await permissions(image.id);
   const readsVersions = can(versionAction(name, 'read'));
-  /** @type {[Channel[], ManagementLock[] | undefined, Child]} */
-  const [channels, locks, deleted] = await Promise.all([
-    readsVersions ? v1List(`${path}/channels`) : [], loadLocks(image.id, can), readsVersions && deletedVersions(gallery, name, can),
+  /** @type {[Channel[], Child]} */
+  const [channels, deleted] = await Promise.all([
+    readsVersions ? v1List(`${path}/channels`) : [], readsVersions && deletedVersions(gallery, name, can),
   ]);
   return {
     title: `${gallery}/${name}`,
@@ -51,14 +50,15 @@ export default async function imageView(gallery, name) {
       page.mirrorProblem && notice('warn', link(href(`${resourcePath(gallery)}/mirrors`), 'The mirror of this image is failing'), page.mirrorProblem),
       retentionNotice(page.retentionBlocked),
       isPast(image.endOfLifeDate) && notice('warn', 'This image is past its end of life'),
-      imageFacts(image, page, locks),
-      channelsCard(image, channels, page, can), versionsCard(image, page, locks ?? [], can), deleted,
+      imageFacts(image, page),
+      channelsCard(image, channels, page, can), versionsCard(image, page, can), deleted,
     ],
   };
 }
 
-/** @param {Definition} image @param {VersionPage} page @param {ManagementLock[]} [locks] */
-function imageFacts(image, page, locks) {
+/** @param {Definition} image @param {VersionPage} page */
+function imageFacts(image, page) {
+  const { locks } = page;
   const policy = (/** @type {string} */ text) => link(href(`${resourcePath(image.gallery, image.name)}/policies`), text);
   const share = (/** @type {number} */ part) => (part ? `${number(part)} of ${count(page.versions, 'version')}` : 'None');
   const encryption = [image.requireEncryption && 'required', image.defaultEncryptionSet && `default ${lastSegment(image.defaultEncryptionSet)}`];
@@ -70,7 +70,7 @@ function imageFacts(image, page, locks) {
     'Encrypted': !image.name.startsWith('@') && policy([share(page.encrypted), ...encryption].filter(Boolean).join(', ')),
     'Signed': share(page.signed),
     'Retention': policy(retentionText(page.retention)),
-    'Locks': locks && policy(nameList([...new Set(locks.map((lock) => lock.properties.level))]) || 'None'),
+    'Locks': locks && policy(nameList([...locks.levels ?? [], ...locks.versions ? [`On ${share(locks.versions)}`] : []]) || 'None'),
     'Downloads': page.lastDownloaded ? `${number(page.downloads)}, last ${ago(page.lastDownloaded)}` : 'None',
   });
 }

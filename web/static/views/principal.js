@@ -1,8 +1,9 @@
 import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { scopeName } from '../lib/format.js';
 import { fieldRow, optionalField, selectField } from '../lib/forms.js';
+import { directory, labels, scopeLabel } from '../lib/labels.js';
+import { listCard } from '../lib/paging.js';
 import { permissions } from '../lib/permissions.js';
 import { href, navigate, param } from '../lib/route.js';
 import { cli } from '../lib/session.js';
@@ -16,8 +17,9 @@ const ASSIGNMENTS = 'Microsoft.Authorization/roleAssignments';
 /** @param {string} name or id @returns {Promise<View>} */
 export default async function principalView(name) {
   /** @type {[Principal, Principal[], Can]} */
-  const [principal, groups, can] =
-    await Promise.all([v1(`/acl/principals/${encodeURIComponent(name)}`), v1List('/acl/principals', { kind: 'Group' }), permissions('')]);
+  const [principal, all, can] = await Promise.all([v1(`/acl/principals/${encodeURIComponent(name)}`), v1List('/acl/principals'), permissions('')]);
+  const groups = all.filter(({ kind }) => kind === 'Group');
+  const label = labels([...all, principal]);
   const writes = can(`${PRINCIPALS}/write`);
   const service = principal.kind === 'ServicePrincipal';
   const [roles, federation] = await Promise.all([rolesCard(principal, can), service && federationCard(principal, writes)]);
@@ -26,18 +28,36 @@ export default async function principalView(name) {
     refreshSeconds: 15,
     content: [
       h('nav.breadcrumbs', { 'aria-label': 'Breadcrumbs' }, h('span', {}, link(href('/settings'), 'Principals')), h('span', {}, principal.name)),
-      heading(principal.name, [KINDS[principal.kind].label, ' ', principal.disabled && badge('warn', 'disabled')],
+      heading(label(principal.id), [KINDS[principal.kind].label, ' ', principal.disabled && badge('warn', 'disabled')],
         writes && button(principal.disabled ? 'Enable' : 'Disable', () => toggle(principal)),
         can(`${PRINCIPALS}/delete`) && button('Delete', () => remove(principal), 'danger')),
       facts({
-        'Object id': principal.id, 'Client id': principal.clientId, 'Login name': principal.userName, 'Tenant': principal.tenant,
+        'Object id': principal.id, 'Client id': principal.clientId, 'Login name': principal.userName,
+        'Tenant': labels(await directory('tenants'))(principal.tenant),
         'Logs in as': principal.loginName, 'OIDC provider': principal.issuerRemoved ? `${principal.issuer} (removed)` : principal.issuer,
         'Subject': principal.subject, 'Created': time(principal.created),
         'History': link(href('/activity', { caller: principal.id }), 'Activity'),
       }),
-      roles, groupsCard(principal, groups, writes), service && secretsCard(principal, writes), federation,
+      roles, principal.kind === 'Group' && membersCard(principal, all), groupsCard(principal, groups, writes),
+      service && secretsCard(principal, writes), federation,
     ],
   };
+}
+
+/** @param {Principal} group @param {Principal[]} all */
+function membersCard({ id, issuer }, all) {
+  const label = labels(all);
+  return listCard({
+    title: 'Members',
+    columns: ['Name', 'Kind'],
+    items: all.filter(({ groups }) => groups?.includes(id)).sort((a, b) => a.name.localeCompare(b.name)),
+    texts: (member) => [member.name, member.id],
+    row: (member) => [
+      h('div.prose.wrap', {}, link(principalAddress(member.id), label(member.id)), member.disabled && badge('warn', 'disabled')),
+      KINDS[member.kind].label,
+    ],
+    whenEmpty: h('p.hint', {}, 'No principal has been added to this group.'),
+  }, issuer && h('p.hint', {}, `Whoever logs in through ${issuer} with this group in the token is a member too.`));
 }
 
 /** @param {Principal} principal */
@@ -73,7 +93,7 @@ async function rolesCard(principal, can) {
   /** @type {Assignment[]} */
   const assignments = await v1List('/acl/assignments', { principal: principal.id });
   const rows = assignments.map((row) => [
-    prose(row.role), h('div.prose', { title: row.scope }, scopeName(row.scope)), can(`${ASSIGNMENTS}/delete`) && button('Remove', () => unassign(row)),
+    prose(row.role), h('div.prose', { title: row.scope }, scopeLabel(row.scope)), can(`${ASSIGNMENTS}/delete`) && button('Remove', () => unassign(row)),
   ]);
   return card('Roles', can(`${ASSIGNMENTS}/write`) && button('Assign role', () => assign(principal)),
     table('Roles', ['Role', 'Scope', ''], rows, empty('No roles of its own', 'It has only the roles of its groups.')));
@@ -117,8 +137,9 @@ function groupsCard({ id, name, tenant, groups: joined = [] }, groups, writes) {
     command: () => cli('acl', 'group', 'remove', group.id, id),
     run: () => v1(path(group.id), { method: 'DELETE' }),
   });
+  const label = labels(groups);
   const rows = groups.filter((group) => joined.includes(group.id))
-    .map((group) => [prose(link(principalAddress(group.id), group.name)), writes && button('Remove', () => leave(group))]);
+    .map((group) => [prose(link(principalAddress(group.id), label(group.id))), writes && button('Remove', () => leave(group))]);
   return card('Groups', writes && others.length > 0 && button('Add to group', join),
     table('Groups', ['Group', ''], rows, h('p.hint', {}, 'Not a member of any group.')));
 }

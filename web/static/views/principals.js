@@ -2,6 +2,7 @@ import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { fieldRow, moreOptions, optionalField, selectField, textField } from '../lib/forms.js';
+import { labels } from '../lib/labels.js';
 import { duplicateNotice } from '../lib/names.js';
 import { listCard } from '../lib/paging.js';
 import { href, navigate } from '../lib/route.js';
@@ -24,14 +25,15 @@ export const principalAddress = (id) => href(`/settings/principals/${id}`);
 export default () => settingsView('Principals', `${PRINCIPALS}/read`, async (can) => {
   /** @type {Principal[]} */
   const principals = await v1List('/acl/principals');
+  const label = labels(principals);
   return listCard({
     title: 'Principals',
     columns: ['Name', 'Kind', 'Login', 'Created'],
     items: principals.sort((a, b) => a.name.localeCompare(b.name)),
     texts: ({ name, id, kind, clientId, userName, loginName }) => [name, id, KINDS[kind].label, clientId, userName, loginName],
-    row: ({ id, name, kind, disabled, clientId, userName, loginName, issuer, issuerRemoved, created }) => [
-      h('div.prose.wrap', {}, link(principalAddress(id), name), disabled && badge('warn', 'disabled')), KINDS[kind].label,
-      [prose(clientId ?? loginName ?? userName), issuer && detail(issuerRemoved ? 'its provider was removed' : `through ${issuer}`)], time(created),
+    row: ({ id, kind, disabled, clientId, userName, loginName, issuer, issuerRemoved, created }) => [
+      h('div.prose.wrap', {}, link(principalAddress(id), label(id)), disabled && badge('warn', 'disabled')), KINDS[kind].label,
+      [prose(clientId ? `Client id ${clientId}` : loginName ?? userName), issuer && detail(issuerRemoved ? 'its provider was removed' : `through ${issuer}`)], time(created),
     ],
     actions: can(`${PRINCIPALS}/write`) && button('New principal', () => create(principals), 'primary'),
     whenEmpty: empty('No principals', 'Create a service principal for a pipeline, or a user for a person.'),

@@ -1,10 +1,12 @@
 import { armList, list, v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
 import { scopeName } from '../lib/format.js';
 import { optionalField, selectField, textField } from '../lib/forms.js';
+import { directory, labels, scopeLabel } from '../lib/labels.js';
 import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { badge, button, card, detail, empty, notAllowed, pager, table } from '../lib/widgets.js';
+import { badge, button, card, empty, notAllowed, pager, table } from '../lib/widgets.js';
 
 const TYPE = 'Microsoft.Authorization/roleAssignments';
 
@@ -13,8 +15,9 @@ export async function rolesCard(gallery, can) {
   if (!can(`${TYPE}/read`)) return card('Roles', '', notAllowed(`${TYPE}/read`));
   /** @type {Page<Assignment>} */
   const page = await list('assignments', { gallery: gallery.name });
+  const label = labels([...page.rows.map(({ principal, name }) => ({ id: principal, name })), ...await directory('principals')]);
   const rows = page.rows.map((row) => [
-    [row.name, detail(row.principal)], row.role, scopeName(row.scope),
+    h('div.prose', { title: row.principal }, label(row.principal)), row.role, (row.scope.length < gallery.id.length ? scopeLabel : scopeName)(row.scope),
     row.scope.length < gallery.id.length ? badge('plain', 'inherited') : can(`${TYPE}/delete`) && button('Remove', () => unassign(row)),
   ]);
   return card('Roles', can(`${TYPE}/write`) && button('Assign role', () => assign(gallery)),
@@ -51,9 +54,9 @@ export async function scopeId(name) {
 }
 
 /** @param {Assignment} assignment */
-export function unassign({ id, role, name, principal }) {
+export function unassign({ id, role, name, principal, scope }) {
   confirmAction({
-    title: `Remove the role ${role} from ${name ?? principal}`,
+    title: `Remove the role ${role} on ${scopeLabel(scope)} from ${name ?? principal}`,
     verb: 'Remove',
     danger: true,
     command: () => cli('acl', 'role', 'unassign', id),

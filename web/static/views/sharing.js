@@ -3,6 +3,7 @@ import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { nameList } from '../lib/format.js';
 import { selectField, textField } from '../lib/forms.js';
+import { directory, labels, ownSubscriptions } from '../lib/labels.js';
 import { href, param, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, empty, externalLink, facts, link, notice, table } from '../lib/widgets.js';
@@ -34,8 +35,11 @@ export async function sharingCard(gallery, can) {
       'Legal agreement': externalLink(community.eula),
     }));
   }
-  const rows = groups.flatMap(({ type, ids }) =>
-    ids.map((id) => [id, RECIPIENTS[type].label, allowed && button('Remove', () => removeRecipient(gallery, type, id))]));
+  const [subscriptions, tenants] = groups.length ? await Promise.all([directory('subscriptions'), directory('tenants')]) : [[], []];
+  const [subscription, tenant] = [labels([...ownSubscriptions(), ...subscriptions]), labels(tenants)];
+  const rows = groups.flatMap(({ type, ids }) => ids.map((id) => [
+    h('div.prose', { title: id }, (type === 'AADTenants' ? tenant : subscription)(id)), RECIPIENTS[type].label,
+    allowed && button('Remove', () => removeRecipient(gallery, type, id))]));
   return card('Sharing', actions, feedsNotice(gallery, feeds), table('Recipients', ['Shared with', 'Type', ''], rows,
     empty(feeds.length ? 'No other recipients' : 'This gallery is private',
       'An owner can share it with a subscription or a tenant, or make it public.')));

@@ -1,11 +1,13 @@
 import { v1, v1List } from '../lib/api.js';
 import { confirmAction, shownOnce } from '../lib/dialog.js';
-import { isPast, parsePeriod } from '../lib/format.js';
+import { h } from '../lib/dom.js';
+import { parsePeriod } from '../lib/format.js';
 import { periodField, selectField, textField } from '../lib/forms.js';
+import { labels } from '../lib/labels.js';
 import { duplicateNotice } from '../lib/names.js';
 import { listCard } from '../lib/paging.js';
 import { cli, session } from '../lib/session.js';
-import { badge, button, detail, empty, prose, time } from '../lib/widgets.js';
+import { badge, button, empty, prose, time } from '../lib/widgets.js';
 import { settingsView } from './settings.js';
 
 const TYPE = 'Loggia.Identity/tokens';
@@ -13,16 +15,17 @@ const TYPE = 'Loggia.Identity/tokens';
 export default () => settingsView('Tokens', `${TYPE}/read`, async (can) => {
   /** @type {[Token[], Principal[]]} */
   const [tokens, principals] = await Promise.all([v1List('/tokens'), can('Loggia.Identity/principals/read') ? v1List('/acl/principals') : []]);
-  const names = new Map(principals.map(({ id, name }) => [id, name]));
-  const actsAs = (/** @type {Token} */ { principal }) => (principal ? names.get(principal) ?? principal : 'Operator (all rights)');
+  const label = labels(principals);
+  const tokenLabel = labels(tokens);
+  const actsAs = (/** @type {Token} */ { principal }) => (principal ? label(principal) : 'Operator (all rights)');
   return listCard({
     title: 'Tokens',
     columns: ['Name', 'Acts as', 'Created', 'Expires', ''],
     items: tokens.sort((a, b) => b.created.localeCompare(a.created)),
     texts: (token) => [token.name, token.id, actsAs(token)],
     row: (token) => [
-      [prose(token.name), detail(token.id)], prose(actsAs(token)), time(token.created),
-      token.expires ? [time(token.expires), ' ', isPast(token.expires) && badge('warn', 'expired')] : 'Never',
+      h('div.prose.wrap', { title: token.id }, tokenLabel(token.id), token.obstacle && badge('warn', token.obstacle)),
+      prose(actsAs(token)), time(token.created), token.expires ? time(token.expires) : 'Never',
       can(`${TYPE}/delete`) && button('Revoke', () => revoke(token), 'danger'),
     ],
     actions: can(`${TYPE}/write`) && button('New token', () => create(principals, tokens), 'primary'),

@@ -66,8 +66,12 @@ func Token(env *cli.Env) *cobra.Command {
 				t := output.Table{Head: []string{"ID", "NAME", "PRINCIPAL", "CREATED", "EXPIRES", "NODE"}, Secondary: []string{"NODE"}}
 				principals := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
 				for _, k := range l.Value {
+					expires := printable.Time(k.Expires)
+					if k.Obstacle != "" {
+						expires += " (" + k.Obstacle + ")"
+					}
 					t.Add(k.ID, k.Name, cmp.Or(principals.Label(k.Principal), "(operator)"), printable.Time(k.Created),
-						printable.Time(k.Expires), printable.Dash(k.Node))
+						expires, printable.Dash(k.Node))
 				}
 				return env.UI.Print(l.Value, t)
 			}),

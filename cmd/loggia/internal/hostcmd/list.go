@@ -94,7 +94,7 @@ func table(hosts []v1.Host, image string) output.Table {
 				state = h.State
 			}
 			t.Add(h.Name, state, printable.Dash(i.Follow), printable.Dash(i.Current), printable.Dash(describe.Abbreviate(otherVersions(i))),
-				printable.Ago(h.LastContact, now), note(h, i))
+				lastContact(h, now), note(h, i))
 		}
 	}
 	return t
@@ -124,7 +124,7 @@ func note(h v1.Host, i v1.HostImage) string {
 
 	if i.State == v1.HostFailed || i.Error != "" {
 		notes = append(notes, shortFailure(i))
-	} else if i.State == v1.HostUpdating && i.Wanted == "" && !i.Retired {
+	} else if i.Unreleased {
 		notes = append(notes, "nothing is released for it")
 	} else if i.Window != "" {
 		notes = append(notes, i.Target+" waits for the window "+i.Window)
@@ -188,8 +188,10 @@ func details(h v1.Host) (t output.Table) {
 	t.Detail("Labels", output.OrNone(describe.TagLines(h.Labels))...)
 	t.Detail("Pinned", describe.TagLines(h.Pins)...)
 
-	contact := printable.Ago(h.LastContact, time.Now())
-	if !h.LastContact.IsZero() {
+	contact := lastContact(h, time.Now())
+	if h.LastContactUncertain {
+		contact = printable.Time(h.LastContact) + " or later; the current leader has not heard from it yet"
+	} else if !h.LastContact.IsZero() {
 		contact = fmt.Sprintf("%s (%s)", printable.Time(h.LastContact), contact)
 	}
 	t.Detail("Last contact", contact)
@@ -244,4 +246,11 @@ var otherCAsText = map[string]string{
 	v1.OtherCAsSystem:  "the system's CAs, except this cluster's retired ones",
 	v1.OtherCAsMore:    "further CAs of its file",
 	v1.OtherCAsUnknown: "the CAs of its file, perhaps a retired one; upgrade the agent to list them",
+}
+
+func lastContact(h v1.Host, now time.Time) string {
+	if h.LastContactUncertain {
+		return "unknown"
+	}
+	return printable.Ago(h.LastContact, now)
 }

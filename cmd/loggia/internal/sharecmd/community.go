@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -48,18 +49,30 @@ func catalogCommand(env *cli.Env, kind gallery.SharedKind, parent, short string)
 		if err != nil {
 			return err
 		}
-		t := output.Table{Head: []string{"ID", "OS", "REGIONS", "PUBLISHER"}}
+		t := output.Table{Head: []string{"ID", "RELEASED AS", "OS", "REGIONS", "PUBLISHER"}}
 		if kind == gallery.SharedCommunity {
 			t.Head = append(t.Head, "LEGAL AGREEMENT")
 		}
 		for _, i := range catalog.Value {
-			row := []string{i.Latest.ID, i.OSType + " " + i.Architecture, describe.TargetText(i.Latest.TargetRegions),
+			row := []string{i.Latest.ID, releaseNames(i.Latest), i.OSType + " " + i.Architecture, describe.TargetText(i.Latest.TargetRegions),
 				cmp.Or(i.PublisherContact, i.Publisher), i.EULA}
 			t.Add(row[:len(t.Head)]...)
 		}
 		return env.UI.Print(catalog.Value, t)
 	})
 	return cmd
+}
+
+// releaseNames lists the names that resolve to a version.
+func releaseNames(v v1.Version) string {
+	var names []string
+	if len(v.LatestIn) > 0 {
+		names = append(names, "latest")
+	}
+	for _, c := range v.Channels {
+		names = append(names, c.Name)
+	}
+	return strings.Join(names, ",")
 }
 
 func violationCommand(env *cli.Env, verb, short string,
