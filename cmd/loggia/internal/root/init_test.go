@@ -1,6 +1,7 @@
 package root
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -40,6 +41,10 @@ func TestInit(t *testing.T) {
 	expectRun(t, base+bucket+" --s3-endpoint http://s3.example --s3-insecure", exit.OK, "Wrote")
 	expectRun(t, base+bucket+" --s3-insecure", exit.Usage, "--s3-ca-file")
 	expectRun(t, base+bucket+" --s3-endpoint https://s3.example/path", exit.Usage, "--s3-endpoint: ")
+	if err := errors.Join(os.WriteFile("public", nil, 0o600), os.Chmod("public", 0o666)); err != nil {
+		t.Fatal(err)
+	}
+	expectRun(t, base+bucket+" --s3-credentials-file public", exit.Usage, "--s3-credentials-file: ")
 	expectRun(t, base+bucket+" --s3-bucket A", exit.Usage, "--s3-bucket: ")
 	expectRun(t, base+bucket+" --s3-sse kms", exit.Usage, "--s3-sse: ")
 	expectRun(t, base+bucket+" --s3-sse aws:kms --s3-sse-kms-key-id alias/a", exit.OK, "Wrote")

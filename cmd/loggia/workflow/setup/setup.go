@@ -284,7 +284,8 @@ var faultySetting = regexp.MustCompile(`(?m)^(region|zone|advertise|hosts|stores
 
 // withFlagNames replaces the settings in a configuration's faults with the flags that set them.
 func withFlagNames(faults string) string {
-	flagName := strings.NewReplacer("hosts", "host", "stores[0].", "", "stores[0]: ", "", "s3: ", "s3-", "s3.", "s3-", "_", "-")
+	flagName := strings.NewReplacer("hosts", "host", "stores[0].", "", "stores[0]: ", "", "s3: ", "s3-", "s3.", "s3-", "_", "-",
+		"credentials:", "credentials-file:")
 	return faultySetting.ReplaceAllStringFunc(faults, func(key string) string { return "--" + flagName.Replace(key) })
 }
 
