@@ -36,6 +36,7 @@ import (
 	"loggia/node/data/download"
 	"loggia/node/data/feeds"
 	"loggia/node/data/usage"
+	"loggia/node/dryrun"
 	"loggia/node/member"
 	"loggia/node/operatortoken"
 	"loggia/node/router"
@@ -105,6 +106,17 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Local:   r.adopter,
 		Peers:   n.peers,
 	}
+	arm := rt.ARM(p.arm)
+	dryRuns := &dryrun.Runner{
+		Machine:  n.machine,
+		V1:       mux,
+		ARM:      arm,
+		Access:   who,
+		Policies: p.services.Galleries,
+		Tokens:   p.services.Identity,
+		Sharing:  p.services.Sharing,
+		Record:   n.recordActivity,
+	}
 	all := rt.Handler(router.Handlers{
 		Mux:      mux,
 		Verifier: who.WithHosts(),
@@ -130,12 +142,13 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 				Origin:  rt,
 				Log:     log,
 			}),
+			DryRuns:   dryRuns,
 			Status:    status.New(p.board, log),
 			Metrics:   promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{}).ServeHTTP,
 			Join:      join.ServeHTTP,
 			SyncAgent: n.fleet.SyncHandler(manage.Offers{Services: p.services.ForV1(), Access: who, Names: p.rights.Names}),
 		},
-		ARM: rt.ARM(p.arm),
+		ARM: arm,
 		STS: rt.STS(p.tokens, n.ownOrigin),
 		SAS: n.sasHandler(p, server),
 		Direct: map[string]http.Handler{

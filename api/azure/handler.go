@@ -127,6 +127,10 @@ func (h *handler) prepare(req *request) (*route, error) {
 		req.w.Header().Set("Allow", m.methods())
 		return nil, fault.New(fault.MethodNotAllowed, "The method %s is not allowed for this path. Use %s.", req.Method, m.methods())
 	}
+	if resource.IsDryRun(req.Context()) && !route.hasDryRun() {
+		req.w.Header().Set(resource.NoDryRunHeader, "true")
+		return nil, resource.ErrNoDryRun
+	}
 	req.match = m
 	req.id = id
 	req.memory.budget = h.o.TemplateMemory
@@ -134,6 +138,11 @@ func (h *handler) prepare(req *request) (*route, error) {
 		return nil, err
 	}
 	return route, nil
+}
+
+// hasDryRun reports whether POST /v1/dry-runs may call the route. The conditions are those of apitable's list.
+func (r *route) hasDryRun() bool {
+	return r.action == gallery.ShareAction || r.action == gallery.LockType+"/write" || r.action == gallery.LockType+"/delete"
 }
 
 // authorized serves a request whose caller is authenticated.

@@ -13,11 +13,13 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
+	"loggia/api/v1"
 	"loggia/gallery"
 )
 
 type sharingService interface {
 	resource.SharedReader
+	ResolveRecipients(context.Context, gallery.SharingUpdate, []v1.Recipient) (gallery.SharingUpdate, error)
 	ShareGallery(context.Context, gallery.GalleryRef, gallery.SharingUpdate, resource.Write) error
 }
 
@@ -28,7 +30,7 @@ const (
 )
 
 func (h *handler) share(r *request) (answer, error) {
-	update, err := decodeSharingUpdate(r)
+	update, recipients, err := decodeSharingUpdate(r)
 	if err != nil {
 		return answer{}, err
 	}
@@ -37,6 +39,9 @@ func (h *handler) share(r *request) (answer, error) {
 	}
 	g, err := h.o.Services.Galleries.Gallery(r.Context(), r.galleryRef())
 	if err != nil {
+		return answer{}, err
+	}
+	if update, err = h.o.Services.Sharing.ResolveRecipients(r.Context(), update, recipients); err != nil {
 		return answer{}, err
 	}
 	if g.Sharing.Mode == "" && update.Operation == gallery.ShareEnableCommunity && update.Community == (gallery.CommunityInfo{}) {
@@ -53,7 +58,8 @@ func (h *handler) share(r *request) (answer, error) {
 	return r.accepted(empty(http.StatusAccepted), w.Operation.ID, g.Location), nil
 }
 
-func decodeSharingUpdate(r *request) (gallery.SharingUpdate, error) {
+// decodeSharingUpdate returns the recipients apart. As an extension, they may be names, and may lack a type.
+func decodeSharingUpdate(r *request) (gallery.SharingUpdate, []v1.Recipient, error) {
 	var in struct {
 		OperationType gallery.SharingOperation
 		Groups        []struct {
@@ -63,7 +69,7 @@ func decodeSharingUpdate(r *request) (gallery.SharingUpdate, error) {
 		CommunityGalleryInfo gallery.CommunityInfo // an extension: converts and enables in one step
 	}
 	if err := decodeBody(r, &in); err != nil {
-		return gallery.SharingUpdate{}, err
+		return gallery.SharingUpdate{}, nil, err
 	}
 
 	u := gallery.SharingUpdate{Operation: in.OperationType, Community: in.CommunityGalleryInfo}
@@ -73,20 +79,23 @@ func decodeSharingUpdate(r *request) (gallery.SharingUpdate, error) {
 		}
 	}
 
+	var recipients []v1.Recipient
 	for i, group := range in.Groups {
 		for _, id := range group.IDs {
-			switch id = strings.ToLower(id); {
+			recipient := v1.Recipient{ID: id}
+			switch {
 			case strings.EqualFold(group.Type, subscriptionsGroup):
-				u.Subscriptions = append(u.Subscriptions, gallery.SubscriptionID(id))
+				recipient.Kind = v1.RecipientSubscription
 			case strings.EqualFold(group.Type, tenantsGroup):
-				u.Tenants = append(u.Tenants, gallery.TenantID(id))
-			default:
-				return u, fault.At(fault.InvalidParameter, fmt.Sprintf("groups[%d].type", i),
+				recipient.Kind = v1.RecipientTenant
+			case group.Type != "":
+				return u, nil, fault.At(fault.InvalidParameter, fmt.Sprintf("groups[%d].type", i),
 					"The type '%.40s' must be Subscriptions or AADTenants.", group.Type)
 			}
+			recipients = append(recipients, recipient)
 		}
 	}
-	return u, nil
+	return u, recipients, nil
 }
 
 func showSharingUpdate(u *gallery.SharingUpdate) schema.Tree {

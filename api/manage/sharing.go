@@ -14,6 +14,7 @@ type SharingService interface {
 	resource.SharedReader
 	SharedChannels(context.Context, gallery.SharedRef, resource.SharedQuery) ([]v1.Channel, error)
 	ReportVersion(context.Context, gallery.SharedRef, gallery.Violation) error
+	NameRecipients(context.Context, []gallery.SubscriptionID, []gallery.TenantID) []v1.Recipient
 	Reports(context.Context) ([]v1.ReportedVersion, error)
 	DecideReports(ctx context.Context, id string, quarantine *gallery.Violation) error
 }
@@ -24,6 +25,13 @@ type RegionAccessService interface {
 	RegionAccess(context.Context, gallery.SubscriptionID) ([]resource.RegionAccess, error)
 	RegionRequests(context.Context) ([]resource.RegionAccess, error)
 	PutRegionAccess(context.Context, gallery.RegionAccess) (resource.RegionAccess, error)
+}
+
+// ListRecipients serves GET /v1/galleries/{g}/recipients.
+func (h *Handler) ListRecipients(r *http.Request) (v1.List[v1.Recipient], error) {
+	return get(r, galleryRef, h.s.Galleries.Gallery, func(g gallery.Gallery) v1.List[v1.Recipient] {
+		return list(h.s.Sharing.NameRecipients(r.Context(), g.Sharing.Subscriptions, g.Sharing.Tenants))
+	})
 }
 
 // ReportVersion serves POST .../{v}/report.

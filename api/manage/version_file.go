@@ -58,7 +58,7 @@ func (h *Handler) PublishFile(w http.ResponseWriter, r *http.Request) {
 	put.Header.Set("If-None-Match", "*")
 	response := &statusRecorder{ResponseWriter: w}
 	h.o.API.ServeHTTP(response, put)
-	if response.status/100 == 4 { // after a 5xx, the version may exist
+	if response.status/100 == 4 && len(uploads) > 0 { // after a 5xx, the version may exist
 		h.o.Files.Discard(r.Context(), uploads)
 	}
 }
@@ -91,6 +91,10 @@ func (h *Handler) receiveFile(w http.ResponseWriter, r *http.Request) (v1.Versio
 		template.Location = version.Location
 	}
 
+	if resource.IsDryRun(r.Context()) { // an import stands in for the file, so that the write meets all other rules
+		version.Imports = []v1.Import{{LUN: gallery.LUNOS, URI: "https://upload.invalid/file"}}
+		return version, nil, nil
+	}
 	uploads, err := h.o.Files.Ingest(r.Context(), template, options, respond.Body(w, r, limit), r.ContentLength)
 	for n, upload := range uploads {
 		version.Disks = append(version.Disks, v1.Disk{LUN: gallery.LUNOS + n, Disk: upload.Disk})

@@ -37,3 +37,16 @@ type RegionAccess struct {
 	Reason           string    `json:"reason,omitempty"`
 	Updated          time.Time `json:"updated,omitzero"`
 }
+
+// The values of Recipient.Kind.
+const (
+	RecipientSubscription = "Subscription"
+	RecipientTenant       = "Tenant"
+)
+
+// Recipient is a subscription or tenant that a gallery is shared with.
+type Recipient struct {
+	ID   string `json:"id"`
+	Kind string `json:"kind"`           // Subscription or Tenant
+	Name string `json:"name,omitempty"` // if the caller may see it
+}

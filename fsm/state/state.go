@@ -31,6 +31,10 @@ type State struct {
 	db          *memdb.MemDB
 	abandoned   chan struct{}
 	derivations *derivations
+
+	// Only a fork has these two.
+	origin  *View
+	touched touchedKeys
 }
 
 // New returns an empty state.
@@ -64,14 +68,15 @@ func (s *State) Begin(index, term uint64, at time.Time) *Tx {
 	if at.After(meta.Time) {
 		meta.Time = at.UTC()
 	}
-	return &Tx{View: v, meta: meta}
+	return &Tx{View: v, meta: meta, touched: s.touched}
 }
 
 // Tx is the write transaction of one entry. Its View sees its own writes.
 type Tx struct {
 	*View
-	meta Meta
-	err  error
+	meta    Meta
+	err     error
+	touched touchedKeys // nil unless the state is a fork
 }
 
 // Index returns the index of the entry being applied.
@@ -130,6 +135,9 @@ func account[T Row](tx *Tx, t *table[T], old, row *T) {
 	}{{old, (*sum).sub, -1}, {row, (*sum).add, 1}} {
 		if x.row == nil {
 			continue
+		}
+		if tx.touched != nil {
+			tx.touched.add(t.name, t.key(x.row))
 		}
 		h, err := rowHash(t.name, x.row, tx.meta.omitText)
 		tx.fail(err)

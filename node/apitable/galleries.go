@@ -329,6 +329,15 @@ func (h Handlers) versions() []Route {
 
 func (h Handlers) sharing() []Route {
 	return []Route{
+		{
+			Pattern: "GET " + galleryPath + "/recipients",
+			ID:      "listRecipients",
+			Summary: "List the subscriptions and tenants that a gallery is shared with",
+			Mode:    Read,
+			Action:  galleriesType + "/read",
+			At:      authz.Gallery,
+			Handler: jsonOut(h.Manage.ListRecipients),
+		},
 		// Lists only what is shared with the caller.
 		{
 			Pattern: "GET /v1/catalog/{kind}",

@@ -48,7 +48,7 @@ func NewMux(o Options) *Mux { return &Mux{o: o, mux: http.NewServeMux()} }
 func (m *Mux) Register(table []Route) {
 	for _, route := range table {
 		if !route.Public() {
-			m.mux.Handle(route.Pattern, m.Handler(route))
+			m.mux.Handle(route.Pattern, m.refuseDryRuns(route, m.Handler(route)))
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"loggia/api/fileserver"
 	"loggia/api/manage"
 	"loggia/api/status"
+	"loggia/node/dryrun"
 )
 
 // Route is one entry of the table.
@@ -70,6 +71,7 @@ type Handlers struct {
 	Chunks        *chunks.Handler
 	Files         *fileserver.Handler
 	Status        *status.Handler
+	DryRuns       *dryrun.Runner
 	Metrics, Join http.HandlerFunc
 	SyncAgent     http.HandlerFunc
 	RequestState  http.HandlerFunc // set by the router
@@ -108,6 +110,7 @@ func (h Handlers) Table() []Route {
 	add("Hosts", h.agents())
 	add("Uploads", h.uploads())
 	add("Sharing", h.sharing())
+	add("Dry runs", h.dryRuns())
 	add("Usage", h.usage())
 	add("Status", h.status())
 	add("Regions", h.regions())

@@ -85,9 +85,9 @@ func (p *Proposer) checkReport(from gallery.NodeID, h command.Header, kind comma
 
 // checkVersion refuses a command that the cluster version does not allow, because an older member would have to stop at
 // it (M4).
-func (p *Proposer) checkVersion(h command.Header, c command.Command) *gallery.Error {
+func checkVersion(s State, h command.Header, c command.Command) *gallery.Error {
 	need := command.Needs(h, c)
-	have := max(ClusterVersion(p.State), 1)
+	have := max(ClusterVersion(s), 1)
 	if need <= have {
 		return nil
 	}
@@ -99,15 +99,23 @@ func (p *Proposer) checkVersion(h command.Header, c command.Command) *gallery.Er
 	}
 }
 
+// CheckWrite refuses a user's command that the cluster version does not allow.
+func CheckWrite(s State, h command.Header, c command.Command) error {
+	if err := checkVersion(s, h, c); err != nil {
+		// Only an operator can change this. Forwarding nodes and Azure clients would retry an ErrUnavailable.
+		err.Kind = gallery.ErrNotAllowed
+		return err
+	}
+	return nil
+}
+
 // Propose commits a user's command with the leader's time. This node must be the leader. When Propose returns, the
 // command has been applied on this node.
 func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error) {
 	if err := p.Log.WaitLeaderReady(ctx); err != nil {
 		return command.Result{}, err
 	}
-	if err := p.checkVersion(h, c); err != nil {
-		// Only an operator can change this. Forwarding nodes and Azure clients would retry an ErrUnavailable.
-		err.Kind = gallery.ErrNotAllowed
+	if err := CheckWrite(p.State, h, c); err != nil {
 		return command.Result{}, err
 	}
 	return p.appendGuarded(ctx, h, c)
@@ -132,7 +140,7 @@ func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Resul
 	if err := p.checkReport(p.Self, h, c.Kind()); err != nil {
 		return command.Result{}, err
 	}
-	if err := p.checkVersion(h, c); err != nil {
+	if err := checkVersion(p.State, h, c); err != nil {
 		return command.Result{}, err
 	}
 
@@ -190,7 +198,7 @@ func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte)
 	if err := p.checkReport(from, e.Header, e.Kind); err != nil {
 		return nil, err
 	}
-	if err := p.checkVersion(e.Header, e.Body); err != nil {
+	if err := checkVersion(p.State, e.Header, e.Body); err != nil {
 		return nil, err
 	}
 	if err := p.Log.WaitLeaderReady(ctx); err != nil {

@@ -17,6 +17,7 @@ import (
 	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/peer"
+	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -36,6 +37,10 @@ func (rt *Router) ToLeader(next http.Handler) http.Handler { return rt.OnLeader(
 // OnLeader is ToLeader for an API with its own format of errors.
 func (rt *Router) OnLeader(refuse respond.Refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if resource.IsDryRun(r.Context()) { // the leader would take it for a real write
+			next.ServeHTTP(w, r)
+			return
+		}
 		if IsForwarded(r) || rt.o.Leader.IsLeader() {
 			if err := rt.o.Leader.WaitLeaderReady(r.Context()); err != nil {
 				refuse(w, r, err)

@@ -96,7 +96,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 
 	estimateTimes(v, sources, out.Regions)
 	out.Warnings = resource.Warnings(v.LostAliases(ref, &row.Publishing))
-	out.Warnings = slices.Concat(out.Warnings, placementWarnings(v, &row, old), lockWarnings(v, old))
+	out.Warnings = slices.Concat(out.Warnings, PlacementWarnings(v, &row, old), lockWarnings(v, old))
 	for i := range out.Regions {
 		out.Warnings = append(out.Warnings, estimateSpace(v, &row, &out.Regions[i])...)
 	}

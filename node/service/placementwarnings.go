@@ -35,9 +35,9 @@ func storesOfClass(v *state.View, region gallery.RegionName, class gallery.Store
 	return slices.DeleteFunc(v.Stores(region), func(s *gallery.Store) bool { return s.Class != class || s.Draining })
 }
 
-// placementWarnings describes the replicas that a write adds and that will share a store, or wait for a paused region.
+// PlacementWarnings describes the replicas that a write adds and that will share a store, or wait for a paused region.
 // old is nil for a new version.
-func placementWarnings(v *state.View, row, old *gallery.ImageVersion) (out []v1.Warning) {
+func PlacementWarnings(v *state.View, row, old *gallery.ImageVersion) (out []v1.Warning) {
 	for _, t := range row.Publishing.TargetRegions {
 		grows := false
 		for _, class := range storeClasses {

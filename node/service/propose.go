@@ -23,6 +23,9 @@ func (s *core) submit(ctx context.Context, w resource.Write, c command.Command) 
 	if logged && s.logsActivity() {
 		header.Origin = new(s.originOf(ctx, c))
 	}
+	if resource.IsDryRun(ctx) {
+		return command.Result{}, s.tryInSandbox(ctx, header, c)
+	}
 	result, err := s.o.Log.Propose(ctx, header, c)
 	if err != nil {
 		return result, err

@@ -132,13 +132,18 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 		}
 	}
 
+	if !strings.HasPrefix(text, "/") && !strings.HasPrefix(strings.ToLower(text), "subscriptions/") {
+		if text, err = scopeOfName(ctx, v, c, text); err != nil {
+			return "", "", err
+		}
+	}
 	id, err := armid.ParseID(text)
 	onlySlashes := len(text) > 1 && strings.Trim(text, "/") == "" // $GALLERY/$IMAGE/$VERSION with unset variables
 	if err != nil || onlySlashes || rbac.ValidateScope(id.String()) != nil {
 		return "", "", &gallery.Error{
 			Kind:    gallery.ErrInvalid,
 			Field:   "scope",
-			Message: "must be / or the id of a subscription, a resource group or a resource",
+			Message: "must be GALLERY[/IMAGE[/CHANNEL or VERSION]], /, or the id of a subscription, a resource group or a resource",
 			Err:     err,
 		}
 	}
@@ -153,13 +158,24 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 	return id.String(), sub.Tenant, nil
 }
 
+// scopeOfName returns the id of GALLERY[/IMAGE[/CHANNEL or VERSION]] in the request's subscription. It need not exist.
+func scopeOfName(ctx context.Context, v *state.View, c *gallery.Cluster, name string) (string, error) {
+	selected := resource.ScopeOf(ctx)
+	first, _, _ := strings.Cut(name, "/")
+	g := &gallery.Gallery{
+		Ref:           gallery.GalleryRef{Subscription: cmp.Or(selected.Subscription, c.Subscription), Gallery: gallery.GalleryName(first)},
+		ResourceGroup: cmp.Or(string(selected.Group), gallery.DefaultGroup),
+	}
+	return gallery.ScopeOfName(cmp.Or(v.Gallery(g.Ref), g).Scope(), name)
+}
+
 func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.Assignment, error) {
 	v := s.o.State.View()
 	scope, tenant, err := s.scope(ctx, v, r.Scope)
 	if err != nil {
 		return resource.Assignment{}, err
 	}
-	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, scope); err != nil {
+	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, cmp.Or(r.Scope, scope)); err != nil {
 		return resource.Assignment{}, err
 	}
 
@@ -230,7 +246,7 @@ func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) erro
 	if err != nil {
 		return err
 	}
-	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", scope, scope); err != nil {
+	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", scope, cmp.Or(r.Scope, scope)); err != nil {
 		return err
 	}
 	p, err := s.assignee(ctx, v, string(r.Principal), tenant)
@@ -243,7 +259,8 @@ func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) erro
 	}
 	a := v.AssignmentOf(p.ID, gallery.RoleID(what.ID), scope)
 	if a == nil {
-		return errorf(gallery.ErrNotFound, "the role %s is not assigned to %.100q at exactly the scope %s", what.Name, r.Principal, scope)
+		return errorf(gallery.ErrNotFound, "the role %s is not assigned to %.100q at exactly the scope %s",
+			what.Name, r.Principal, cmp.Or(r.Scope, scope))
 	}
 	_, err = s.propose(ctx, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID})
 	return err

@@ -10,7 +10,7 @@ import (
 )
 
 func TestMethodsTakeAContextAndReturnAnError(t *testing.T) {
-	withoutError := []string{"VersionsAfter", "SnapshotsAfter", "Notes", "SourceReplaced"} // iterators and annotations
+	withoutError := []string{"VersionsAfter", "SnapshotsAfter", "Notes", "SourceReplaced", "NameRecipients"} // iterators and annotations
 	for subject := range reflect.TypeFor[service.Services]().Fields() {
 		for m := range subject.Type.Methods() {
 			if m.Type.NumIn() < 2 || m.Type.In(1) != reflect.TypeFor[context.Context]() {

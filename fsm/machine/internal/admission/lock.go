@@ -25,7 +25,9 @@ func checkLocks(view *state.View, id string, deleting bool) error {
 		return nil
 	}
 	return apply.Fail(gallery.ErrLocked, "", "the operation is blocked by %s; remove the lock and try again",
-		apply.DescribeList(locks, "lock", func(l *gallery.Lock) string { return fmt.Sprintf("%q (%s) on %s", l.Name, l.Level, l.Scope) }))
+		apply.DescribeList(locks, "lock", func(l *gallery.Lock) string {
+			return fmt.Sprintf("%q (%s) on %s", l.Name, l.Level, gallery.DescribeScope(l.Scope))
+		}))
 }
 
 func lockPut(e *apply.Entry, c *command.LockPut) (*gallery.Lock, error) {
