@@ -21,6 +21,7 @@ type Space struct {
 type Identity struct {
 	Device, Inode uint64
 	Changed       time.Time // of the content or the attributes, in UTC; zero if the file system does not record it
+	Links         uint64    // the number of names that the file has
 }
 
 // CreateUnlinked creates a temporary file that disappears when it is closed or the process ends. An empty dir means

@@ -65,5 +65,5 @@ func IsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(er
 // Identify returns the identity of the file at path, given the result of os.Stat.
 func Identify(_ string, info fs.FileInfo) (Identity, error) {
 	st := info.Sys().(*syscall.Stat_t)
-	return Identity{Device: uint64(st.Dev), Inode: st.Ino, Changed: changeTime(st).UTC()}, nil
+	return Identity{Device: uint64(st.Dev), Inode: st.Ino, Changed: changeTime(st).UTC(), Links: uint64(st.Nlink)}, nil
 }

@@ -111,6 +111,7 @@ func Identify(path string, _ fs.FileInfo) (Identity, error) {
 		return Identity{}, &fs.PathError{Op: "stat", Path: path, Err: err}
 	}
 	id := Identity{Device: uint64(file.VolumeSerialNumber), Inode: uint64(file.FileIndexHigh)<<32 | uint64(file.FileIndexLow)}
+	id.Links = uint64(file.NumberOfLinks)
 	var basic basicInfo
 	err = windows.GetFileInformationByHandleEx(handle, windows.FileBasicInfo,
 		(*byte)(unsafe.Pointer(&basic)), uint32(unsafe.Sizeof(basic)))

@@ -47,6 +47,13 @@ func (r *Recorder) Put(_ context.Context, id chunk.ID, node []byte) error {
 	return nil
 }
 
+// Node implements manifest.Getter for the nodes that were recorded.
+func (r *Recorder) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return (&Manifest{file: &r.records, nodes: r.nodes}).Node(ctx, id)
+}
+
 // Keep saves the manifest with the given root in the folder, for the file with the given stamp. It silently skips a
 // manifest that is too large or incomplete.
 func (r *Recorder) Keep(ctx context.Context, d Folder, s diskformat.Stamp, root chunk.ID) error {

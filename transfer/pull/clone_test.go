@@ -215,10 +215,8 @@ func testCloning(t *testing.T, v cloneVersions, dir string) {
 			}
 		},
 		"repacked": func(g *cloneRig) {
-			g.o.Repack = func(_ context.Context, from string, to *os.File) error {
-				b, err := os.ReadFile(from)
-				_, writeErr := to.Write(b)
-				return errors.Join(err, writeErr)
+			g.o.Repack = func(_ context.Context, from diskformat.Disk, to io.WriterAt) (int64, error) {
+				return io.Copy(io.NewOffsetWriter(to, 0), io.NewSectionReader(from, 0, from.Size()))
 			}
 			g.pull(0, 0)
 		},

@@ -31,14 +31,13 @@ const (
 type deltas struct {
 	source DeltaSource
 	policy *deltapolicy.Policy
-	root   chunk.ID // the seed's manifest root
 	base   delta.FileReader
 
 	wire                    atomic.Int64 // bytes of deltas
 	frameStored, framePlain atomic.Int64 // totals of the frames received so far
 }
 
-// newDeltas returns nil if the pull cannot use deltas. The caller fills in the seed's root and chunks.
+// newDeltas returns nil if the pull cannot use deltas. The caller fills in the seed's chunks.
 func newDeltas(src Source, o Options) *deltas {
 	source, ok := src.(DeltaSource)
 	if !ok || o.Seed == nil || o.Deltas == DeltasNever {
@@ -82,7 +81,7 @@ func (f *fetcher) fetchAdaptively(ctx context.Context) error {
 func (f *fetcher) fromDeltas(ctx context.Context) error {
 	f.waste = 0
 	for _, want := range f.remaining() {
-		err := f.deltas.source.FetchDeltas(ctx, f.deltas.root, want, func(stored []byte, refs []chunk.Ref) error {
+		err := f.deltas.source.FetchDeltas(ctx, f.seedRoot, want, func(stored []byte, refs []chunk.Ref) error {
 			f.arrived(len(stored), false)
 			if delta.Is(stored) {
 				f.deltas.wire.Add(int64(len(stored)))

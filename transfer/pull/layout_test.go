@@ -136,7 +136,7 @@ func TestLayoutRefused(t *testing.T) {
 		t.Errorf("vdi: %v", err)
 	}
 	both := g.layout(diskformat.OutputQCOW2)
-	both.Repack = func(context.Context, string, *os.File) error { return nil }
+	both.Repack = func(context.Context, diskformat.Disk, io.WriterAt) (int64, error) { return 0, nil }
 	if _, err := Run(t.Context(), newNode(g.g, g.d), both); !errors.Is(err, errLayoutAndRepack) {
 		t.Errorf("both: %v", err)
 	}
@@ -151,7 +151,7 @@ func TestRepack(t *testing.T) {
 		t.Fatal(err)
 	}
 	o, broke := g.options(), errors.New("broken")
-	o.Repack = func(context.Context, string, *os.File) error { return broke }
+	o.Repack = func(context.Context, diskformat.Disk, io.WriterAt) (int64, error) { return 0, broke }
 	if _, err := Run(t.Context(), newNode(g.g, g.d), o); !errors.Is(err, broke) {
 		t.Fatal(err)
 	}
@@ -160,16 +160,16 @@ func TestRepack(t *testing.T) {
 	}
 	g.unfinished(1)
 	o.Progress = nil
-	o.Repack = func(ctx context.Context, from string, to *os.File) error {
+	o.Repack = func(ctx context.Context, from diskformat.Disk, to io.WriterAt) (int64, error) {
 		if err := ctx.Err(); err != nil {
 			t.Errorf("the context has ended: %v", err)
 		}
-		b, err := os.ReadFile(from)
+		b, err := io.ReadAll(io.NewSectionReader(from, 0, from.Size()))
 		if err != nil || !bytes.Equal(b, g.disk) {
 			t.Errorf("the repacked disk differs: %v", err)
 		}
-		_, err = to.WriteString("packed")
-		return err
+		n, err := to.WriteAt([]byte("packed"), 0)
+		return int64(n), err
 	}
 	n := newNode(g.g, g.d)
 	if p, err := Run(t.Context(), n, o); err != nil || p.Fetched > 0 {

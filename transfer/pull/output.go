@@ -312,7 +312,12 @@ func packedOf(partial string) string { return strings.TrimSuffix(partial, ".part
 
 // repack converts the complete disk into a second file, which later gets the final name. The unfinished file is kept
 // until then.
-func (o *output) repack(ctx context.Context, fn func(context.Context, string, *os.File) error) (err error) {
+func (o *output) repack(ctx context.Context, fn RepackFunc) (err error) {
+	disk, err := diskformat.OpenBlob(o.partial)
+	if err != nil {
+		return fmt.Errorf("output: %w", err)
+	}
+	defer disk.Close()
 	name := packedOf(o.partial)
 	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("output: %w", err)
@@ -321,7 +326,10 @@ func (o *output) repack(ctx context.Context, fn func(context.Context, string, *o
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	err = errors.Join(fn(ctx, o.partial, f), o.setMode(f, o.mode))
+	size, err := fn(ctx, disk, f)
+	if err == nil {
+		err = errors.Join(resize(f, size), o.setMode(f, o.mode))
+	}
 	if !o.syncer.off {
 		err = errors.Join(err, explainSync(f.Sync()))
 	}

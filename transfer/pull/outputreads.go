@@ -26,8 +26,14 @@ func (b *outputReads) fits(c seedChunk) bool {
 	return len(b.reads) == 0 || len(b.reads) < maxOutputReads && len(b.buf)+int(c.Length) <= maxBatchBytes
 }
 
+// guestReader reads a local disk, such as the output.
+type guestReader interface {
+	// read fills b from guest offset at, and reports whether it could.
+	read(b []byte, at int64) bool
+}
+
 // add reads a chunk from the output at guest offset from, and appends it to the batch even if the read fails.
-func (b *outputReads) add(out *output, c seedChunk, from int64) {
+func (b *outputReads) add(out guestReader, c seedChunk, from int64) {
 	start := len(b.buf)
 	b.buf = slices.Grow(b.buf, int(c.Length))[:start+int(c.Length)]
 	readable := out.read(b.buf[start:], from)

@@ -56,7 +56,7 @@ func (p *puller) readLeaves(ctx context.Context, nodes manifest.Getter, spans ch
 			return err
 		}
 		next = min((n+1)*size, p.root.Length)
-		if err := p.add(span{n, leaf}); err != nil {
+		if err := p.addTo(p.out.layout, span{n, leaf}); err != nil {
 			return err
 		}
 		select {
@@ -101,15 +101,16 @@ func (p *puller) layout() (diskformat.Layout, error) {
 	return l, nil
 }
 
-// add registers a span's data with the layout. All data of a layout unit is registered before any of it is written.
-func (p *puller) add(s span) error {
-	if p.out.layout == nil {
+// addTo registers a span's data with a layout, which may be nil. All data of a layout unit is registered before any of it
+// is written.
+func (p *puller) addTo(layout diskformat.Layout, s span) error {
+	if layout == nil {
 		return nil
 	}
 	at := s.number * p.root.Shape().Span
 	for _, e := range s.leaf.Entries {
 		if !e.Hole() {
-			if err := p.out.layout.Add(at, int64(e.Length)); err != nil {
+			if err := layout.Add(at, int64(e.Length)); err != nil {
 				return err
 			}
 		}

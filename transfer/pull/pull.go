@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"sync"
@@ -63,6 +64,9 @@ type Progress struct {
 
 	Manifest int64 // bytes of the manifest that were fetched, which Wire leaves out
 	Shared   int64 // the part of Seeded that shares its blocks with the seed, and so takes no new space
+
+	Compared int64 // found intact in the existing output, which is of no use unless all of it is
+	Current  bool  // the existing output was complete, so nothing was written; its data counts as Seeded
 }
 
 // Received returns all bytes that came over the network: frames, deltas and the manifest.
@@ -76,6 +80,9 @@ type Options struct {
 	Root chunk.ID // manifest root of the disk
 	Out  string   // a file, replaced atomically at the end, or a block device, written in place
 	Seed SeedSource
+	// SeedIsOut says that Seed is the disk in the existing file Out. If that file is exactly what the pull would write, it
+	// is verified and kept. Parts of such a seed that cannot be read do not fail the pull.
+	SeedIsOut bool
 	// SeedFile, if set, maps Seed to its file. If that is on the same XFS or btrfs as Out, reused blocks are cloned and
 	// then verified in Out. A pull with Repack does not clone.
 	SeedFile *diskformat.FileMap
@@ -83,8 +90,8 @@ type Options struct {
 	// reads Out, close it here: Windows cannot replace an open file. A pull that fails may not call it.
 	SeedDone func()
 	// Known, if set, lists the chunks of Seed, which saves reading and chunking all of it. Chunks found this way are
-	// still verified. If Known fails, it is ignored and Seed is chunked. If it is also a manifest.Getter, a PartSource
-	// sends only the leaves of the manifest that Known lacks.
+	// still verified. If Known fails, it is ignored and Seed is chunked. A PartSource sends only the leaves of the
+	// manifest that Known lacks.
 	Known KnownChunks
 	// Direct, if set, is tried before the Source for every chunk to fetch.
 	Direct Direct
@@ -92,9 +99,9 @@ type Options struct {
 	Deltas DeltaMode
 	// Layout returns the output format's layout for a disk of the given size. If it is nil, the output is a raw disk.
 	Layout func(size int64) (diskformat.Layout, error)
-	// Repack, if set, converts the complete raw disk at the path from into another file, which then replaces Out. It
-	// must stop promptly when ctx ends. It cannot be combined with Layout.
-	Repack func(ctx context.Context, from string, to *os.File) error
+	// Repack, if set, converts the complete disk into another file, which then replaces Out. It cannot be combined with
+	// Layout.
+	Repack RepackFunc
 	// Mode, if set, is the mode of Out. Otherwise a file keeps the mode of the one that it replaces, and the umask applies
 	// to a new one.
 	Mode fs.FileMode
@@ -116,8 +123,15 @@ type Options struct {
 	Budget *budget.Budget
 }
 
-// KnownChunks lists the chunks of a disk and their guest offsets, as known.Manifest does.
+// RepackFunc writes a disk to an empty file, one write at a time, and returns the file's length. The result must depend
+// only on the disk's content. It must stop promptly when ctx ends.
+type RepackFunc func(ctx context.Context, from diskformat.Disk, to io.WriterAt) (size int64, err error)
+
+// KnownChunks is the manifest of a local disk, as known.Manifest is.
 type KnownChunks interface {
+	manifest.Getter
+	Root() chunk.ID
+	// Chunks lists the chunks and their guest offsets.
 	Chunks(ctx context.Context, fn func(ref chunk.Ref, at int64) error) error
 }
 
@@ -136,6 +150,9 @@ var ErrOutput = errors.New("unusable output")
 // Run pulls the disk. After any interruption, another call resumes from the unfinished file next to Out, and verifies
 // every byte that it reuses. Memory use does not grow with the disk.
 func Run(ctx context.Context, src Source, o Options) (Progress, error) {
+	if o.SeedIsOut {
+		o.Seed = lenientSeed{o.Seed}
+	}
 	p := &puller{src: src, o: o, deltas: newDeltas(src, o)}
 	if err := p.join(ctx, inflight.Usual, requestMemory); err != nil {
 		return Progress{}, err
@@ -155,7 +172,11 @@ type puller struct {
 	root manifest.Root
 	out  *output
 	done *idset.Set // chunk -> guest offset at which this run has written it
-	seed *idset.Set // chunk -> unverified offset in the seed; set if Options.Known is usable or the pull clones
+	seed *idset.Set // chunk -> unverified offset in the seed; nil if there is no seed, or it is copied while it is chunked
+
+	seedRoot chunk.ID    // of the seed's manifest; zero while that is unknown
+	remote   *RemoteTree // nil if the manifest is streamed
+	current  bool        // as in Progress
 
 	share   *budget.Share
 	link    *inflight.Path // nil if Options.InFlight is set
@@ -167,7 +188,7 @@ type puller struct {
 	cloneAlign int64    // alignment of cloned ranges; 0 if the pull does not clone
 	uncached   *os.File // the output, for reads that bypass the page cache; may be nil
 
-	resumed, seeded, shared, fetched, wire, direct, manifest atomic.Int64
+	resumed, seeded, shared, fetched, wire, direct, manifest, compared atomic.Int64
 
 	progressMu sync.Mutex // serializes calls of Options.Progress
 }
@@ -210,6 +231,7 @@ func (p *puller) progress() Progress {
 		Direct:  p.direct.Load(),
 	}
 	out.Manifest = p.manifest.Load()
+	out.Compared, out.Current = p.compared.Load(), p.current
 	out.Shared = min(p.shared.Load(), out.Seeded)
 	if p.deltas != nil {
 		out.Deltas = p.deltas.wire.Load()
@@ -235,6 +257,24 @@ func (p *puller) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer stream.Close()
+
+	defer func() {
+		if p.seed != nil {
+			p.seed.Close()
+		}
+	}()
+	if err := p.findLeavesInSeed(ctx); err != nil {
+		return err
+	}
+	if nodes := p.manifestToCompare(stream); nodes != nil && p.keepIfCurrent(ctx, nodes) {
+		p.current = true
+		p.seeded.Store(p.root.Data)
+		p.report()
+		return nil
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 
 	layout, err := p.layout()
 	if err != nil {
@@ -279,9 +319,6 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream tree) (err erro
 	if err := p.loadKnown(ctx); err != nil {
 		return err
 	}
-	if p.seed != nil {
-		defer p.seed.Close()
-	}
 
 	p.cloneAlign = p.probeCloning()
 	if p.cloneAlign > 0 {
@@ -289,6 +326,12 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream tree) (err erro
 		defer p.uncached.Close()
 	}
 
+	// Copying the seed while it is chunked would overwrite the blocks that could be cloned, or that the file has already.
+	if p.o.Seed != nil && p.seed == nil && (p.cloneAlign > 0 || p.out.used && p.out.name != "") {
+		if err := p.indexSeed(ctx, discardNode); err != nil {
+			return err
+		}
+	}
 	if p.o.Seed == nil || p.seed != nil {
 		return p.pipeline(ctx, cancel, stream)
 	}
@@ -302,10 +345,6 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream tree) (err erro
 	if p.deltas != nil {
 		p.deltas.base.Offsets = idset.New(p.o.TempDir, idsInMemory)
 		defer p.deltas.base.Offsets.Close()
-	}
-	if p.cloneAlign > 0 {
-		p.seed = idset.New(p.o.TempDir, idsInMemory)
-		defer p.seed.Close()
 	}
 
 	if err := p.copyFromSeed(ctx, kept); err != nil {

@@ -50,6 +50,9 @@ func OpenRemoteTree(ctx context.Context, src PartSource, root chunk.ID, base man
 // Received returns the bytes of the nodes that were fetched.
 func (t *RemoteTree) Received() int64 { return t.received.Load() }
 
+// isComplete reports whether the leaves came with the outline.
+func (t *RemoteTree) isComplete() bool { return len(t.Spans) == 0 || t.outline[t.Spans[0].ID] != nil }
+
 func (t *RemoteTree) keepIn(nodes map[chunk.ID][]byte) KeepFunc {
 	return func(id chunk.ID, node []byte) {
 		t.received.Add(int64(len(node)))

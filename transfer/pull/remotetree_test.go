@@ -69,6 +69,7 @@ func TestSeededPullFetchesOnlyLackingLeaves(t *testing.T) {
 	}{
 		"intact cache":  {base, []int64{2, spans - 1}},
 		"corrupt cache": {corruptNodes{base}, all},
+		"no cache":      {nil, []int64{2, spans - 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := second.sub(t)

@@ -21,15 +21,14 @@ type tree interface {
 	Close() error
 }
 
-// openTree requests the manifest, which gives the first measurement of the link, and reads its root into p.root. If the
-// seed's manifest is known, only the leaves that it lacks will be fetched.
+// openTree requests the manifest, which gives the first measurement of the link, and reads its root into p.root. With a
+// seed, only the leaves that it lacks will be fetched.
 func (p *puller) openTree(ctx context.Context) (t tree, err error) {
 	began := time.Now()
 	parts, hasParts := p.src.(PartSource)
-	if base, hasNodes := p.o.Known.(manifest.Getter); hasParts && hasNodes {
-		remote := &partialTree{bytes: &p.manifest}
-		remote.RemoteTree, err = OpenRemoteTree(ctx, parts, p.o.Root, base)
-		t = remote
+	if hasParts && p.o.Seed != nil {
+		p.remote, err = OpenRemoteTree(ctx, parts, p.o.Root, p.o.Known)
+		t = &partialTree{p.remote, &p.manifest}
 	} else {
 		stream := streamedTree{bytes: &p.manifest}
 		stream.NodeReader, err = p.src.Tree(ctx)

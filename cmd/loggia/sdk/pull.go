@@ -19,7 +19,7 @@ import (
 type PullOptions struct {
 	Disk       string   // os, which is the default, or the LUN of a data disk
 	Format     string   // raw, qcow2, vhd, vhd-dynamic, vhdx or vmdk; by default, the file's extension decides
-	Seed       string   // an older image whose data is not downloaded again; it may be the output file
+	Seed       string   // an older image whose data is not downloaded again; by default, the existing output file
 	VerifyKeys []string // PEM files with public keys, one of which must have signed the version
 
 	SignedAs string // with VerifyKeys: the GALLERY/IMAGE that was signed, if the version was copied from there

@@ -25,8 +25,9 @@ func Pull(env *cli.Env) *cobra.Command {
 		Short: "Download and verify a disk; VERSION may be latest or a channel",
 		Args:  cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
-Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
-output itself. On XFS and btrfs, the output shares those blocks with a seed on the same file system.
+Data that --seed (an older image in any format) already holds is not downloaded. The default seed is the
+existing output, which is only verified if it is already current. On XFS and btrfs, the output shares
+its unchanged blocks with a seed on the same file system.
 Run the same command again to resume an interrupted pull. A file or device that is in use is refused.
 The extension of the output chooses its format.
 
@@ -35,7 +36,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	}
 	f := cmd.Flags()
 	f.StringVarP(&r.Out, "output", "o", "", "file or block device to write, or - for standard output (required)")
-	f.StringVar(&r.Seed, "seed", "", "older local image to reuse data from; may be the output file")
+	f.StringVar(&r.Seed, "seed", "", "older local image to reuse data from (default: the existing output file)")
 	f.StringVar(&links, "links", linksAuto, "read directly from the object store with presigned URLs: auto (if reachable), always or never")
 	f.Lookup("links").NoOptDefVal = linksAlways
 	f.StringVar(&deltas, "deltas", deltapolicy.Auto,
@@ -61,7 +62,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		if !known {
 			return clierr.Usagef("--links %q: must be auto, always or never", links)
 		}
-		if r.Deltas, err = parseDeltaMode(deltas, links, r.Seed != "" || follow.enabled); err != nil {
+		if r.Deltas, err = parseDeltaMode(deltas, links, r.HasSeed() || follow.enabled); err != nil {
 			return err
 		}
 		r.Name = n
@@ -86,6 +87,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 				Reused:  p.Seeded,
 				Shared:  p.Shared,
 				Resumed: p.Resumed,
+				Current: p.Current,
 			})
 		}
 		if follow.enabled {
@@ -114,7 +116,7 @@ func parseDeltaMode(deltas, links string, seeded bool) (pull.DeltaMode, error) {
 	case !deltapolicy.Valid(deltas):
 		return 0, clierr.Usagef("--deltas %q: must be auto, always or never", deltas)
 	case deltas == deltapolicy.Always && !seeded:
-		return 0, clierr.Usagef("--deltas=always needs --seed or --follow: deltas are made against an older image")
+		return 0, clierr.Usagef("--deltas=always needs --seed, --follow or an existing output: deltas are made against an older image")
 	case deltas == deltapolicy.Always && links == linksAlways:
 		return 0, clierr.Usagef("--deltas=always cannot be used with --links=always: deltas come through the node")
 	case deltas == deltapolicy.Always:
@@ -135,4 +137,5 @@ type summary struct {
 	Reused  int64  `json:"reused"`
 	Shared  int64  `json:"shared"`
 	Resumed int64  `json:"resumed"`
+	Current bool   `json:"current"`
 }

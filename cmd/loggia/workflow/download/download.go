@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
 	"loggia/agent/localimage"
@@ -20,7 +19,6 @@ import (
 	"loggia/internal/digest"
 	"loggia/internal/printable"
 	"loggia/internal/progress"
-	"loggia/internal/remedy"
 	"loggia/transfer/known"
 	"loggia/transfer/pull"
 )
@@ -33,7 +31,7 @@ type Options struct {
 	Format imagefile.Output
 	NoSync bool
 
-	Seed       string // an older image whose data is reused; "" for none
+	Seed       string // an older image whose data is reused; "" for the existing output, if any
 	SeedInput  imagefile.Input
 	SeedIsBlob bool // the seed is a package, whose bytes are used as they are
 	Deltas     pull.DeltaMode
@@ -76,19 +74,12 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 		return p, fmt.Errorf("root of the disk: %w", err)
 	}
 
-	var older *localimage.Disk
-	var closeSeed func()
-	if o.Seed != "" {
-		s, err := o.openSeed(ctx, log)
-		if err != nil {
-			return p, remedy.Errorf("%s: %w", remedy.Seed, err)
-		}
-		closeSeed = sync.OnceFunc(func() { s.Close() })
-		defer closeSeed()
-		if err := o.Format.CheckOverwrite(o.Out, o.Seed, s); err != nil {
-			return p, err
-		}
-		older = &s
+	older, err := o.chooseSeed(ctx, log, d, root)
+	if err != nil {
+		return p, err
+	}
+	if older != nil {
+		defer older.close()
 	}
 
 	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)
@@ -109,7 +100,7 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 		Progress: func(p pull.Progress) {
 			b.Set(progress.Bar{
 				Name:     "pull",
-				Done:     p.Done(),
+				Done:     max(p.Done(), p.Compared),
 				Total:    p.Total,
 				Complete: p.Total == 0,
 				Note:     printable.Size(p.Received()) + " fetched",
@@ -121,11 +112,12 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 	}
 
 	if older != nil {
-		opts.Seed = older
-		opts.SeedDone = closeSeed
-		opts.Known = localimage.KnownChunks(older.CacheKey())
-		if o.Out != imagefile.Stdio && (o.SeedIsBlob || !older.Image.Unpacked) { // sharing with a temporary file saves nothing
-			opts.SeedFile = diskformat.MapFile(older.Disk)
+		opts.Seed = older.Disk
+		opts.SeedDone = older.close
+		opts.SeedIsOut = older.isOut
+		opts.Known = older.known
+		if o.Out != imagefile.Stdio && (older.Image == nil || !older.Image.Unpacked) { // sharing with a temporary file saves nothing
+			opts.SeedFile = diskformat.MapFile(older.Disk.Disk)
 		}
 	}
 	o.Format.Apply(&opts, v, root)
@@ -154,14 +146,11 @@ func Disk(ctx context.Context, log progress.Log, cl *client.Client, v v1.Version
 	return p, nil
 }
 
-func (o Options) openSeed(ctx context.Context, log progress.Log) (localimage.Disk, error) {
-	if o.SeedIsBlob {
-		return localimage.OpenBlob(o.Seed)
-	}
-	return imagefile.OpenSeed(ctx, log, o.Seed, o.SeedInput, o.Disk)
-}
-
 func (o Options) logSummary(log progress.Log, p pull.Progress, direct *client.Direct, took time.Duration) {
+	if p.Current {
+		log.Notef("%s: already current, %s of data verified in %s", o.Out, printable.Size(p.Total), took.Round(10*time.Millisecond))
+		return
+	}
 	wire := printable.Size(p.Received()) + " on the wire"
 	if p.Deltas > 0 {
 		wire += ", " + printable.Size(p.Deltas) + " of it as deltas"

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	v1 "loggia/api/v1"
+	"loggia/diskformat"
 	"loggia/internal/digest"
 	"loggia/internal/progress"
 	"loggia/transfer/pull"
@@ -49,7 +50,12 @@ func TestCompressedOutputHoldsTheDisk(t *testing.T) {
 			defer packed.Close()
 			var opts pull.Options
 			flags.Apply(&opts, v1.Version{}, digest.Digest{})
-			if err := opts.Repack(t.Context(), raw, packed); err != nil {
+			from, err := diskformat.OpenBlob(raw)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer from.Close()
+			if _, err := opts.Repack(t.Context(), from, packed); err != nil {
 				t.Fatal(err)
 			}
 			if size, err := packed.Seek(0, io.SeekEnd); err != nil || size > int64(len(want))/2 {

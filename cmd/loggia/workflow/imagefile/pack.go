@@ -3,7 +3,7 @@ package imagefile
 import (
 	"context"
 	"errors"
-	"os"
+	"io"
 	"time"
 
 	"loggia/diskformat"
@@ -35,34 +35,25 @@ func acquirePackWorkers(ctx context.Context, b *budget.Budget) (workers int, rel
 	return workers, share.Close
 }
 
-// packVMDK writes the raw disk at a path as a stream-optimized VMDK.
-func packVMDK(ctx context.Context, from string, to *os.File) error {
-	disk, err := diskformat.OpenBlob(from)
-	if err != nil {
-		return err
-	}
-	defer disk.Close()
+// packVMDK writes a disk as a stream-optimized VMDK.
+func packVMDK(ctx context.Context, disk diskformat.Disk, to io.WriterAt) (size int64, err error) {
 	workers, release := acquirePackWorkers(ctx, budget.OfProcess())
 	defer release()
-	return diskformat.PackVMDK(ctx, to, disk, codec.Deflate{}, workers)
+	stream := io.NewOffsetWriter(to, 0)
+	if err := diskformat.PackVMDK(ctx, stream, disk, codec.Deflate{}, workers); err != nil {
+		return 0, err
+	}
+	return stream.Seek(0, io.SeekCurrent)
 }
 
-// packQCOW2 writes the raw disk at a path as a compressed qcow2.
-func packQCOW2(ctx context.Context, from string, to *os.File) error {
-	disk, err := diskformat.OpenBlob(from)
-	if err != nil {
-		return err
-	}
-	defer disk.Close()
+// packQCOW2 writes a disk as a compressed qcow2.
+func packQCOW2(ctx context.Context, disk diskformat.Disk, to io.WriterAt) (size int64, err error) {
 	workers, release := acquirePackWorkers(ctx, budget.OfProcess())
 	defer release()
 	enc, err := codec.NewEncoder(workers, 64<<10)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	size, err := diskformat.PackQCOW2(ctx, to, disk, enc, workers)
-	if err == nil {
-		err = to.Truncate(size)
-	}
-	return errors.Join(err, enc.Close())
+	size, err = diskformat.PackQCOW2(ctx, to, disk, enc, workers)
+	return size, errors.Join(err, enc.Close())
 }
