@@ -31,6 +31,7 @@ type Download struct {
 	Format         diskformat.Output
 	Mode           fs.FileMode // as in Image
 	Seed           Seed        // zero if the host has no copy of the image
+	Spare          string      // a file beside Path that may be taken over and overwritten; "" for none
 	Budget         *budget.Budget
 	Urgent         bool // it goes before other downloads under a bandwidth limit
 }
@@ -94,6 +95,8 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		if g.window != "" && seed.Root != file.Root {
 			return fmt.Errorf("version %s %w %s", g.version.Name, errWindowClosed, g.window)
 		}
+		reusable := w.claimSpare(file.LUN)
+		w.freeSparesFor(g.version.Disks[i:], reusable)
 		if err := w.requireSpace(g.version.Disks[i:], seed); err != nil {
 			return fmt.Errorf("download version %s: %w", g.version.Name, err)
 		}
@@ -107,6 +110,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 			Format:  w.Driver.Staging().Output(),
 			Mode:    w.Mode,
 			Seed:    seed,
+			Spare:   reusable,
 			Budget:  w.budgetFor(g),
 			Urgent:  g.urgent,
 		})
@@ -120,7 +124,12 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		}
 
 		file.Stamp = stampOf(file.Path)
-		w.agent.update(func() { w.entry.Downloads = append(slices.DeleteFunc(w.entry.Downloads, file.samePath), file) })
+		w.agent.update(func() {
+			w.entry.Downloads = append(slices.DeleteFunc(w.entry.Downloads, file.samePath), file)
+			if i == len(wanted)-1 {
+				w.entry.Spare = nil
+			}
+		})
 		w.sweep(wanted)
 	}
 
@@ -166,8 +175,8 @@ func (w *worker) seedFor(file diskFile) Seed {
 	return Seed{}
 }
 
-// sweep deletes this name's downloads and unfinished files, except the wanted ones. In the state directory, the last
-// download of each disk stays as a seed until a wanted one replaces it.
+// sweep deletes this name's downloads and unfinished files, except the wanted ones and the spare. In the state directory,
+// the last download of each disk stays as a seed until a wanted one replaces it.
 func (w *worker) sweep(wanted []diskFile) {
 	private := w.Driver.Staging().Dir == ""
 	var keep []diskFile
@@ -180,6 +189,9 @@ func (w *worker) sweep(wanted []diskFile) {
 		}
 		w.entry.Downloads = slices.Clone(keep)
 		slices.Reverse(w.entry.Downloads)
+		if w.entry.Spare != nil {
+			keep = append(keep, w.entry.Spare.Disks...)
+		}
 	})
 	removeDownloads(w.stagingDir(), w.agent.downloadPrefix(w.key), func(name string) bool {
 		return slices.ContainsFunc(keep, func(f diskFile) bool { return name == filepath.Base(f.Path) }) ||
@@ -197,12 +209,15 @@ func removeDownloads(dir, prefix string, keep func(name string) bool) {
 	}
 }
 
-// releaseSpace deletes a version's downloads if they have filled the disk.
+// releaseSpace deletes a version's downloads if they have filled the disk, and all spares.
 func (w *worker) releaseSpace(g goal, err error) {
 	if !hostfs.IsFull(err) {
 		return
 	}
 	w.diskWasFull = true
+	for _, file := range w.agent.spareFiles() {
+		_ = os.Remove(file)
+	}
 	wanted := w.downloadsOf(g)
 	w.agent.update(func() {
 		w.entry.Downloads = slices.DeleteFunc(w.entry.Downloads, func(f diskFile) bool { return slices.ContainsFunc(wanted, f.samePath) })

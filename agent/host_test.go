@@ -146,6 +146,9 @@ func (h *host) Download(ctx context.Context, q Download) error {
 	return h.call(ctx, "download "+q.Disk.Root, func() {
 		seed, _ := os.ReadFile(q.Seed.Path)
 		h.calls = append(h.calls, fmt.Sprintf("seed %q for %s", seed, q.Disk.Root))
+		if old, err := os.ReadFile(q.Spare); err == nil && os.Rename(q.Spare, partial) == nil {
+			h.calls = append(h.calls, fmt.Sprintf("overwrite %s with %s", old, q.Disk.Root))
+		}
 		_ = os.WriteFile(partial, []byte(cmp.Or(h.contents[q.Disk.Root], q.Disk.Root)), 0o600)
 	}, func() { _ = os.Rename(partial, q.Path) })
 }

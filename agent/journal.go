@@ -46,6 +46,7 @@ type entry struct {
 	Offered    follow.Release `json:"offered,omitzero"`     // its part of the image's memory
 	StagingDir string         `json:"stagingDir"`
 	Downloads  []diskFile     `json:"downloads,omitempty"` // complete ones, oldest first
+	Spare      *spare         `json:"spare,omitempty"`
 
 	Refused bool `json:"refused,omitempty"` // Error is from a pass whose lookup failed
 	Retired bool `json:"retired,omitempty"`
@@ -147,6 +148,7 @@ func (a *agent) setStagingDir(key, dir string) {
 	if e.StagingDir != dir && e.StagingDir != "" {
 		removeDownloads(e.StagingDir, a.downloadPrefix(key), func(string) bool { return false })
 		e.Downloads = nil
+		e.Spare = nil
 	}
 	e.StagingDir = dir
 }

@@ -122,11 +122,18 @@ func (w *worker) accept(ctx context.Context, v v1.Version, offer *follow.Offer) 
 	return err
 }
 
+// revocable returns the versions on the host whose revocation would be news, including that of the spare.
+func (w *worker) revocable() []held {
+	w.agent.mu.Lock()
+	defer w.agent.mu.Unlock()
+	return slices.DeleteFunc(w.viewWithSpare(), func(h held) bool { return h.Revoked })
+}
+
 // recheckHeld adds the revocations of held versions, other than the offered one, to the memory.
 func (w *worker) recheckHeld(ctx context.Context, memory *follow.Memory, name follow.Name, offered follow.Release) error {
 	cl := w.agent.Client
-	for _, h := range w.objects(func(h held) bool { return !h.Revoked && !h.Release.Same(offered) }) {
-		if memory.IsRevoked(h.Release) {
+	for _, h := range w.revocable() {
+		if h.Release.Same(offered) || memory.IsRevoked(h.Release) {
 			continue
 		}
 		if err := follow.WithTimeout(ctx, cl, func(ctx context.Context) error {
@@ -144,7 +151,7 @@ func (w *worker) recheckHeld(ctx context.Context, memory *follow.Memory, name fo
 
 // noteReportedRevocations lets a withdrawal proceed while lookups fail, as they do during a download hold.
 func (w *worker) noteReportedRevocations(memory *follow.Memory) {
-	for _, h := range w.objects(func(h held) bool { return !h.Revoked }) {
+	for _, h := range w.revocable() {
 		if !memory.IsRevoked(h.Release) && w.reportedRevoked(h) {
 			memory.NoteRevoked(h.Release, w.agent.Client.Position())
 		}

@@ -193,7 +193,7 @@ func (w *worker) prune(ctx context.Context, h held) error {
 		w.updateObject(h.ID, func(o *object) { delete(o.Uses, w.key) })
 		return nil
 	}
-	err := w.remove(ctx, h)
+	err := w.removeIntoSpare(ctx, h)
 	if errors.Is(err, driver.ErrInUse) {
 		if !w.inUse[h.ID] {
 			w.log.Info("keeping a version that may be in use", "reason", err)

@@ -30,7 +30,7 @@ func (a *agent) publishReport() {
 			r.Versions = nil
 		}
 
-		for _, h := range w.viewAll() {
+		for _, h := range w.viewWithSpare() {
 			held := v1.HeldVersion{Version: h.Release.Version, Root: h.Disks[0].Root}
 			if !h.Revoked && !slices.Contains(r.Versions, held) && len(a.unlisted) < v1.MaxSyncUnlisted {
 				a.unlisted = append(a.unlisted, v1.RevokedVersion{Follow: r.Follow, Version: held.Version, Root: held.Root})

@@ -156,6 +156,7 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 		w.attempts = attempts{release: g.release}
 	}
 
+	w.reviewSpare(g)
 	revoked := w.objects(needsWithdrawal)
 	if g.err == nil && len(revoked) == 0 && time.Since(w.audited) < auditInterval {
 		return nil

@@ -67,3 +67,6 @@ func Identify(_ string, info fs.FileInfo) (Identity, error) {
 	st := info.Sys().(*syscall.Stat_t)
 	return Identity{Device: uint64(st.Dev), Inode: st.Ino, Changed: changeTime(st).UTC(), Links: uint64(st.Nlink)}, nil
 }
+
+// Allocated returns the bytes that a file takes on its file system.
+func Allocated(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Blocks * 512 }

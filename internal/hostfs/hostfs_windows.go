@@ -120,3 +120,6 @@ func Identify(path string, _ fs.FileInfo) (Identity, error) {
 	}
 	return id, nil
 }
+
+// Allocated returns a file's length, which is an upper bound on the space that it takes.
+func Allocated(info fs.FileInfo) int64 { return info.Size() }

@@ -74,7 +74,10 @@ func TestExistingOutput(t *testing.T) {
 			g := published.sub(t)
 			o := g.layout(output)
 			o.NoSync = true
-			if output == diskformat.OutputVMDK {
+			switch output {
+			case diskformat.OutputRaw:
+				o.Layout = nil
+			case diskformat.OutputVMDK:
 				o.Layout, o.Repack = nil, packVMDK
 			}
 			must(Run(t.Context(), newNode(g.g, g.d), o))

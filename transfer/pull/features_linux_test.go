@@ -30,7 +30,7 @@ func TestOutputWithoutOptionalFeatures(t *testing.T) {
 			}
 			before, _ := os.Stat(path)
 			syscalls.Refuse(t, c.errno, c.call)
-			o, err := openOutput(path, chunk.ID{1}, 4, nil, false)
+			o, err := openOutput(path, "", chunk.ID{1}, 4, nil, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -49,7 +49,7 @@ func TestOutputWithoutOptionalFeatures(t *testing.T) {
 func TestOutputWithoutSeeks(t *testing.T) {
 	dir := t.TempDir()
 	syscalls.Refuse(t, unix.ESPIPE, unix.SYS_PWRITE64)
-	_, err := openOutput(filepath.Join(dir, "disk.raw"), chunk.ID{1}, 4, nil, false)
+	_, err := openOutput(filepath.Join(dir, "disk.raw"), "", chunk.ID{1}, 4, nil, false)
 	if !errors.Is(err, ErrOutput) || !strings.Contains(err.Error(), "seeks") || !strings.Contains(err.Error(), "-o -") {
 		t.Errorf("got %v", err)
 	}
@@ -61,7 +61,7 @@ func TestOutputWithoutSeeks(t *testing.T) {
 func TestOutputThatCannotBeSynced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "disk.raw")
 	syscalls.Refuse(t, unix.EINVAL, unix.SYS_FSYNC)
-	o, err := openOutput(path, chunk.ID{1}, 4, nil, false)
+	o, err := openOutput(path, "", chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}

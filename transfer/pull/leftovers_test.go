@@ -14,7 +14,7 @@ func TestLeftoversAreRemovedBeforeWriting(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "disk.raw")
 	interrupted := func(root byte) *output {
 		t.Helper()
-		o, err := openOutput(name, chunk.ID{root}, 4, nil, false)
+		o, err := openOutput(name, "", chunk.ID{root}, 4, nil, false)
 		if err == nil {
 			err = o.close(false)
 		}

@@ -19,7 +19,7 @@ func TestPrivateOutputReplacesAPublicFile(t *testing.T) {
 		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chmod(path, 0o644)); err != nil {
 			t.Fatal(err)
 		}
-		o, err := openOutput(path, chunk.ID{1}, 4, nil, false)
+		o, err := openOutput(path, "", chunk.ID{1}, 4, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +36,7 @@ func TestPrivateOutputNeedsModes(t *testing.T) {
 	defer unix.Umask(unix.Umask(0o022))
 	dir := t.TempDir()
 	syscalls.Refuse(t, unix.EOPNOTSUPP, unix.SYS_FCHMOD)
-	o, err := openOutput(filepath.Join(dir, "disk.raw"), chunk.ID{1}, 4, nil, false)
+	o, err := openOutput(filepath.Join(dir, "disk.raw"), "", chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,8 +39,8 @@ type output struct {
 }
 
 // openOutput opens the target of a pull. The unfinished file's name includes the root, so a later pull of the same
-// content can resume it.
-func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout, sparse bool) (*output, error) {
+// content can resume it. spare is as in Options.
+func openOutput(name, spare string, root chunk.ID, size int64, layout diskformat.Layout, sparse bool) (*output, error) {
 	o := &output{name: name, layout: layout}
 	st, err := os.Stat(name)
 	switch {
@@ -83,6 +83,9 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 	}
 	o.partial = prefix + ".partial"
 	o.removeLeftovers() // earlier pulls may hold the space that this one needs
+	if _, err := os.Lstat(o.partial); spare != "" && errors.Is(err, fs.ErrNotExist) {
+		_ = os.Rename(spare, o.partial) // otherwise the pull writes a new file
+	}
 	return o, o.openPartial(size, sparse)
 }
 

@@ -17,11 +17,11 @@ import (
 // which may be in use.
 func TestOnePullAtATime(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "disk.raw")
-	first, err := openOutput(name, chunk.ID{1}, 4, nil, false)
+	first, err := openOutput(name, "", chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openOutput(name, chunk.ID{1}, 4, nil, false); !errors.Is(err, ErrOutput) || !strings.Contains(err.Error(), "another pull") {
+	if _, err := openOutput(name, "", chunk.ID{1}, 4, nil, false); !errors.Is(err, ErrOutput) || !strings.Contains(err.Error(), "another pull") {
 		t.Errorf("a second pull: %v", err)
 	}
 	late, err := hostfs.OpenFile(first.partial, os.O_RDWR, 0) // opened before the first pull ends
@@ -35,7 +35,7 @@ func TestOnePullAtATime(t *testing.T) {
 	if _, err := lockFile(late, first.partial); !errors.Is(err, ErrOutput) {
 		t.Errorf("locking an already renamed file: %v", err)
 	}
-	second, err := openOutput(name, chunk.ID{1}, 4, nil, false)
+	second, err := openOutput(name, "", chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,11 +57,11 @@ func TestLeftovers(t *testing.T) {
 		}
 	}
 	name := filepath.Join(dir, "disk.raw")
-	busy, err := openOutput(name, chunk.ID{2}, 4, nil, false)
+	busy, err := openOutput(name, "", chunk.ID{2}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := openOutput(name, chunk.ID{1}, 4, nil, false)
+	o, err := openOutput(name, "", chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}

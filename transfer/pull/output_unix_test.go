@@ -74,7 +74,7 @@ func TestPartialFileThatIsALink(t *testing.T) {
 // A failed write ends the pull with that error, and the next pull resumes from the data written so far.
 func TestWriteFails(t *testing.T) {
 	g := newRig(t, 8<<20)
-	out, err := openOutput(g.out, g.d.Root, g.d.Size, nil, false)
+	out, err := openOutput(g.out, "", g.d.Root, g.d.Size, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestModes(t *testing.T) {
 			}
 		}
 		for _, whole := range []bool{false, true} {
-			o, err := openOutput(name, chunk.ID{1}, 4, nil, false)
+			o, err := openOutput(name, "", chunk.ID{1}, 4, nil, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -134,7 +134,7 @@ func TestDanglingSymlink(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "big"), 0o700), os.Symlink("big/disk.raw", filepath.Join(dir, "disk.raw"))); err != nil {
 		t.Fatal(err)
 	}
-	o, err := openOutput(filepath.Join(dir, "disk.raw"), chunk.ID{1}, 4, nil, false)
+	o, err := openOutput(filepath.Join(dir, "disk.raw"), "", chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -93,6 +93,10 @@ type Options struct {
 	// still verified. If Known fails, it is ignored and Seed is chunked. A PartSource sends only the leaves of the
 	// manifest that Known lacks.
 	Known KnownChunks
+	// Spare, if set, is a file in Out's directory that nobody else uses. Unless the pull resumes, it takes that file over
+	// and writes only what differs. The output must be a raw disk or a fixed VHD, which have no bytes outside the disk that
+	// the pull leaves unwritten.
+	Spare string
 	// Direct, if set, is tried before the Source for every chunk to fetch.
 	Direct Direct
 	// Deltas controls when deltas against Seed are requested from a DeltaSource. Direct never supplies deltas.
@@ -281,7 +285,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 		return err
 	}
 	sparse := wantSparse(p.o.Out, layout, p.root.Length-p.root.Data)
-	if p.out, err = openOutput(p.o.Out, p.o.Root, p.root.Length, layout, sparse); err != nil {
+	if p.out, err = openOutput(p.o.Out, p.o.Spare, p.o.Root, p.root.Length, layout, sparse); err != nil {
 		return err
 	}
 	p.out.parallel = p.o.Budget.Cores() > fewCores

@@ -31,7 +31,7 @@ func BenchmarkStages(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	out, err := openOutput(filepath.Join(b.TempDir(), "disk.raw"), chunk.ID{1}, 1<<40, nil, false)
+	out, err := openOutput(filepath.Join(b.TempDir(), "disk.raw"), "", chunk.ID{1}, 1<<40, nil, false)
 	if err != nil {
 		b.Fatal(err)
 	}

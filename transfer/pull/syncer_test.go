@@ -19,7 +19,7 @@ import (
 // newFile returns a puller with an empty output of the given size.
 func newFile(t *testing.T, size int64) *puller {
 	t.Helper()
-	out, err := openOutput(filepath.Join(t.TempDir(), "disk.raw"), chunk.ID{1}, size, nil, false)
+	out, err := openOutput(filepath.Join(t.TempDir(), "disk.raw"), "", chunk.ID{1}, size, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -61,7 +61,7 @@ type system struct {
 }
 
 func TestPowerCuts(t *testing.T) {
-	s := start(t)
+	s := start(t, "")
 	rng := rand.New(rand.NewPCG(s.seed, 1))
 	for n := range *cuts {
 		machines := [][]string{{regions[n/3%len(regions)]}, append([]string{host}, regions...), {host}}[n%3]
@@ -82,7 +82,8 @@ func TestPowerCuts(t *testing.T) {
 	}
 }
 
-func start(t *testing.T) *system {
+// start starts the cluster and the agent. imagesKind is the file system for the agent's images, or "" for a random one.
+func start(t *testing.T, imagesKind string) *system {
 	s := &system{t: t, dir: t.TempDir(), seed: seeded.Seed(t), disks: map[string][]disk{}}
 	if *binary == "" {
 		*binary = filepath.Join(s.dir, "loggia")
@@ -101,6 +102,9 @@ func start(t *testing.T) *system {
 		}
 		for j, name := range names {
 			kind := []string{"ext4", "xfs"}[(s.seed+uint64(i+j))%2]
+			if name == "images" && imagesKind != "" {
+				kind = imagesKind
+			}
 			s.disks[machine] = append(s.disks[machine], newDisk(t, kind, filepath.Join(s.dir, machine, name)))
 		}
 	}

@@ -61,6 +61,7 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 	nodes := known.NewRecorder()
 	o := pull.Options{Root: root, Out: q.Path, TempDir: filepath.Dir(q.Path), Deltas: pull.DeltasAuto, Nodes: nodes.Put}
 	o.Budget = q.Budget
+	o.Spare = q.Spare
 	format := imagefile.Output{Format: string(q.Format), Mode: q.Mode, Force: true} // the path is the agent's own
 	format.Apply(&o, q.Version, root)
 
