@@ -201,8 +201,8 @@ func RememberFile(ctx context.Context, r *known.Recorder, path string, root chun
 	}
 }
 
-// KnownChunks returns the cached chunks of a local image, or nil if there are none.
-func KnownChunks(s diskformat.Stamp) pull.KnownChunks {
+// KnownChunks returns the cached manifest of a local image, or nil if there is none.
+func KnownChunks(s diskformat.Stamp) pull.KnownManifest {
 	dir := knownDisks()
 	if dir == "" || s.Size == 0 {
 		return nil

@@ -23,10 +23,10 @@ var errDiffers = errors.New("the existing output differs")
 // manifestToCompare returns the disk's manifest if the existing output may be current, and otherwise nil. It never
 // returns a stream, which could not be read a second time.
 func (p *puller) manifestToCompare(t tree) manifest.Getter {
-	switch {
+	switch cached, isCached := p.o.Known.(KnownManifest); {
 	case !p.o.SeedIsOut:
-	case p.o.Known != nil && p.o.Known.Root() == p.o.Root:
-		return p.o.Known // the caller has these nodes, so Options.Nodes need not get them
+	case isCached && cached.Root() == p.o.Root:
+		return cached // the caller has these nodes, so Options.Nodes need not get them
 	case p.o.Known == nil && p.remote != nil && (p.seedRoot == p.o.Root || p.remote.isComplete()):
 		return t
 	}

@@ -90,8 +90,8 @@ type Options struct {
 	// reads Out, close it here: Windows cannot replace an open file. A pull that fails may not call it.
 	SeedDone func()
 	// Known, if set, lists the chunks of Seed, which saves reading and chunking all of it. Chunks found this way are
-	// still verified. If Known fails, it is ignored and Seed is chunked. A PartSource sends only the leaves of the
-	// manifest that Known lacks.
+	// still verified. If Known fails, it is ignored and Seed is chunked. If it is a KnownManifest, a PartSource
+	// sends only the leaves that it lacks.
 	Known KnownChunks
 	// Spare, if set, is a file in Out's directory that nobody else uses. Unless the pull resumes, it takes that file over
 	// and writes only what differs. The output must be a raw disk or a fixed VHD, which have no bytes outside the disk that
@@ -131,11 +131,15 @@ type Options struct {
 // only on the disk's content. It must stop promptly when ctx ends.
 type RepackFunc func(ctx context.Context, from diskformat.Disk, to io.WriterAt) (size int64, err error)
 
-// KnownChunks is the manifest of a local disk, as known.Manifest is.
-type KnownChunks interface {
+// KnownManifest is a KnownChunks that has the disk's whole manifest, as known.Manifest does.
+type KnownManifest interface {
+	KnownChunks
 	manifest.Getter
 	Root() chunk.ID
-	// Chunks lists the chunks and their guest offsets.
+}
+
+// KnownChunks lists the chunks of a disk and their guest offsets.
+type KnownChunks interface {
 	Chunks(ctx context.Context, fn func(ref chunk.Ref, at int64) error) error
 }
 

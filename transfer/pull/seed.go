@@ -34,7 +34,9 @@ func (p *puller) loadKnown(ctx context.Context) error {
 	})
 	if err == nil {
 		p.setSeedIndex(set)
-		p.seedRoot = p.o.Known.Root()
+		if cached, ok := p.o.Known.(KnownManifest); ok {
+			p.seedRoot = cached.Root()
+		}
 		return nil
 	}
 	set.Close()

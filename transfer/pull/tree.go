@@ -27,7 +27,8 @@ func (p *puller) openTree(ctx context.Context) (t tree, err error) {
 	began := time.Now()
 	parts, hasParts := p.src.(PartSource)
 	if hasParts && p.o.Seed != nil {
-		p.remote, err = OpenRemoteTree(ctx, parts, p.o.Root, p.o.Known)
+		base, _ := p.o.Known.(manifest.Getter)
+		p.remote, err = OpenRemoteTree(ctx, parts, p.o.Root, base)
 		t = &partialTree{p.remote, &p.manifest}
 	} else {
 		stream := streamedTree{bytes: &p.manifest}

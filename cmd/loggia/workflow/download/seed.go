@@ -19,9 +19,9 @@ import (
 // seed is an open local disk from which a pull reuses data.
 type seed struct {
 	localimage.Disk
-	known pull.KnownChunks // nil if the cache lacks its manifest
-	isOut bool             // it is the existing output
-	close func()           // can be called repeatedly
+	known pull.KnownManifest // nil if the cache lacks its manifest
+	isOut bool               // it is the existing output
+	close func()             // can be called repeatedly
 }
 
 func newSeed(disk localimage.Disk, cacheKey diskformat.Stamp) *seed {
