@@ -22,7 +22,7 @@ const modelChunks = 70 << 10
 // The power fails while a node changes the lookup table of its index. Scrubs and garbage collection then rely on it.
 func TestPowerCutsWhileTheIndexTableChanges(t *testing.T) {
 	const region = "a"
-	s := start(t)
+	s := start(t, "")
 	s.ok(region, "image", "create", "meta/models")
 	rng := rand.New(rand.NewPCG(s.seed, 2))
 	var serial uint32

@@ -4,7 +4,7 @@ package power
 
 import (
 	"bytes"
-	"encoding/binary"
+	encoding "encoding/binary"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -80,9 +80,9 @@ func (s *system) startAgentUntil(n int, last string) bool {
 		must(s.t, err)
 		for rest := buf[:length]; len(rest) > 0; {
 			const maskAt, lengthAt = 4, 12
-			end := unix.SizeofInotifyEvent + int(binary.NativeEndian.Uint32(rest[lengthAt:]))
+			end := unix.SizeofInotifyEvent + int(encoding.NativeEndian.Uint32(rest[lengthAt:]))
 			name := unix.ByteSliceToString(rest[unix.SizeofInotifyEvent:end])
-			if name == last && binary.NativeEndian.Uint32(rest[maskAt:])&unix.IN_DELETE != 0 {
+			if name == last && encoding.NativeEndian.Uint32(rest[maskAt:])&unix.IN_DELETE != 0 {
 				return false
 			}
 			if n--; n == 0 {
