@@ -10,8 +10,9 @@ import (
 )
 
 // generated matches the values that differ in each cluster: ids, hashes, times, durations, rates, ports and secrets.
+// The scenario's disks are tiny, so a size in GiB or TiB is the machine's free space.
 var generated = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b([0-9a-f]{8}|[0-9a-f]{16}|[0-9a-f]{32})\b|` +
-	`\d{4}-\d\d-\d\d([T ][\d:.]+Z?)?|\b20\d{6}\b|\b(\d+[hm])*[\d.]+[mµ]?s\b|[\d.]+ \w*B/s|127\.0\.0\.1:\d+|just now|\d+m ago`)
+	`\d{4}-\d\d-\d\d([T ][\d:.]+Z?)?|\b20\d{6}\b|\b(\d+[hm])*[\d.]+[mµ]?s\b|[\d.]+ \w*B/s|127\.0\.0\.1:\d+|just now|\d+m ago|[\d.]+ [GT]iB`)
 
 // counters matches the JSON members whose value depends on timing or on the release, and can still be equal in two runs.
 var counters = regexp.MustCompile(`(?i)(etag|index|epoch|sequence|clusterVersion|free|freeBytes|rate|downloadCount|\.(request|id|agent))$`)
@@ -76,6 +77,8 @@ func TestOnlyAdditionsPass(t *testing.T) {
 		{"NAME SIZE\na 1", "NAME  SIZE  AGE\na  1  2", false},
 		{"NAME SIZE\na 1", "NAME AGE SIZE\na 2 1", true},
 		{"a 1", "a 12", true},
+		{"east 4.0 KiB 79.9 GiB", "east 4.0 KiB 79.8 GiB", false},
+		{"east 4.0 KiB 79.9 GiB", "east 8.0 KiB 79.9 GiB", true},
 	} {
 		if got := lost(factsOf(c.before, false), factsOf(c.after, false)); (len(got) > 0) != c.breaks {
 			t.Errorf("from %s to %s: lost %q", c.before, c.after, got)

@@ -37,7 +37,6 @@ type session struct {
 	cli, dir   string
 	env        []string
 	variables  map[string]string
-	client     *http.Client
 	transcript []observation
 }
 
@@ -65,10 +64,15 @@ func startSession(t *testing.T, cli, server string) *session {
 		s.variables[name] = string(regexp.MustCompile(variable + `=['"]?([^'"\s]+)`).FindSubmatch(exports)[1])
 		s.env = append(s.env, variable+"="+s.variables[name])
 	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(read(t, s.variables["CA"])))
-	s.client = &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 	return s
+}
+
+// client trusts what the CA file holds now, since the cases of the writing commands rotate the CA.
+func (s *session) client() *http.Client {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(read(s.t, s.variables["CA"])))
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	return &http.Client{Timeout: time.Minute, Transport: transport}
 }
 
 func (s *session) writeInputs() {
@@ -131,7 +135,7 @@ func (s *session) request(line string) {
 	check(s.t, err)
 	r.Header.Set("Authorization", "Bearer "+s.variables["ADMIN"])
 	r.Header.Set("Content-Type", "application/json")
-	response, err := s.client.Do(r)
+	response, err := s.client().Do(r)
 	check(s.t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
