@@ -129,22 +129,15 @@ func describeAssignment(v *state.View, a *gallery.RoleAssignment) string {
 	return fmt.Sprintf("role %s, %s, scope %s", role, principalOfTenant(v, a.Tenant, a.Principal), describeScope(v, a.Scope))
 }
 
-// describeScope shortens the id of a subscription, a gallery or a resource in a gallery to its name.
+// describeScope shortens a resource id to its name. Galleries and their contents need no noun.
 func describeScope(v *state.View, scope string) string {
-	parts := strings.Split(scope, "/")
-	switch {
-	case len(parts) == 3:
-		return cmp.Or(describeSubscription(v, gallery.SubscriptionID(strings.ToLower(parts[2]))), scope)
-	case len(parts) == 5:
-		return "resource group " + parts[4]
-	case len(parts) < 9 || !strings.EqualFold(parts[7], "galleries"):
-		return scope
+	switch noun, name := gallery.ScopeName(scope); noun {
+	case "subscription":
+		return cmp.Or(describeSubscription(v, gallery.SubscriptionID(strings.ToLower(name))), scope)
+	case "gallery", "image", "application", "version", "channel":
+		return name
 	}
-	name := parts[8]
-	for i := 10; i < len(parts); i += 2 {
-		name += either(strings.EqualFold(parts[i-1], "applications"), "/@", "/") + parts[i]
-	}
-	return name
+	return gallery.DescribeScope(scope)
 }
 
 func hostNote(v *state.View, c command.Command) string {
