@@ -178,6 +178,7 @@ interface Token { id: string; name: string; principal?: string; secret?: string;
 interface Principal {
   id: string; tenant: string; kind: string; name: string; clientId?: string; userName?: string; issuer?: string; subject?: string;
   groups?: string[]; secrets?: ClientSecret[]; disabled?: boolean; created: string; loginName?: string; issuerRemoved?: boolean;
+  members?: Pick<Principal, 'id' | 'kind' | 'name' | 'disabled'>[];
 }
 interface ClientSecret { id: string; name?: string; hint: string; secret?: string; expires?: string }
 interface FederatedCredential { name: string; issuer: string; subject: string; audience: string }

@@ -393,6 +393,9 @@ func showPrincipal(p resource.Principal) v1.Principal {
 	for _, g := range p.Groups {
 		out.Groups = append(out.Groups, string(g))
 	}
+	for _, m := range p.Members {
+		out.Members = append(out.Members, v1.GroupMember{ID: string(m.ID), Kind: string(m.Kind), Name: m.Name, Disabled: m.Disabled})
+	}
 	for _, s := range p.Secrets {
 		out.Secrets = append(out.Secrets, showSecret(s))
 	}

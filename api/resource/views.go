@@ -109,6 +109,7 @@ type Feed struct {
 type Principal struct {
 	gallery.Principal
 	IssuerName string
+	Members    []gallery.Principal // the direct ones of a group that is read alone
 }
 
 // Token is an access token with the reason why it is refused, which is empty if it works.

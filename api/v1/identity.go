@@ -62,8 +62,19 @@ type Principal struct {
 	Created  time.Time `json:"created,omitzero"`
 	ETag     string    `json:"etag,omitempty"`
 
+	// Members are the direct members of a group. Only the response for that one group has them.
+	Members []GroupMember `json:"members,omitempty"`
+
 	LoginName     string `json:"loginName,omitempty"`     // the name of the last login, if it differs from userName
 	IssuerRemoved bool   `json:"issuerRemoved,omitempty"` // issuer is then the id that the provider had
+}
+
+// GroupMember is a principal that was added to a group.
+type GroupMember struct {
+	ID       string `json:"id"`
+	Kind     string `json:"kind"`
+	Name     string `json:"name"`
+	Disabled bool   `json:"disabled,omitempty"`
 }
 
 // PrincipalRequest creates a principal.

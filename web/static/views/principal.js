@@ -45,12 +45,12 @@ export default async function principalView(name) {
 }
 
 /** @param {Principal} group @param {Principal[]} all */
-function membersCard({ id, issuer }, all) {
-  const label = labels(all);
+function membersCard({ members = [], issuer }, all) {
+  const label = labels([...all, ...members]);
   return listCard({
     title: 'Members',
     columns: ['Name', 'Kind'],
-    items: all.filter(({ groups }) => groups?.includes(id)).sort((a, b) => a.name.localeCompare(b.name)),
+    items: members.toSorted((a, b) => a.name.localeCompare(b.name)),
     texts: (member) => [member.name, member.id],
     row: (member) => [
       h('div.prose.wrap', {}, link(principalAddress(member.id), label(member.id)), member.disabled && badge('warn', 'disabled')),

@@ -2,6 +2,7 @@
 package aclcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -234,9 +235,12 @@ func showPrincipalCommand(env *cli.Env) *cobra.Command {
 			if err := addFederationRows(cmd.Context(), cl, p, &t); err != nil {
 				return err
 			}
-			groups := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
+			names := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
 			for _, g := range p.Groups {
-				t.Add("in group "+groups.Label(g), "", "", "", "", "")
+				t.Add("in group "+names.Label(g), "", "", "", "", "")
+			}
+			for _, m := range p.Members {
+				t.Add("has member "+cmp.Or(names[m.ID], m.Name), "", "", "", "", "")
 			}
 			return env.UI.Print(p, t)
 		}),

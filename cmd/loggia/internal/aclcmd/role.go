@@ -94,6 +94,7 @@ func roleUnassign(env *cli.Env) *cobra.Command {
 
 func assignmentTable(ctx context.Context, ui *output.Printer, cl *client.Client, list ...v1.Assignment) output.Table {
 	directory := describe.Labels(ctx, ui, cl, lookup.Directory)
+	principals := describe.Labels(ctx, ui, cl, lookup.Principals)
 	t := output.Table{Head: []string{"ID", "ROLE", "PRINCIPAL", "SUBSCRIPTION", "SCOPE"}}
 	for _, a := range list {
 		subscription := "-"
@@ -105,7 +106,7 @@ func assignmentTable(ctx context.Context, ui *output.Printer, cl *client.Client,
 				scope = "(subscription)"
 			}
 		}
-		t.Add(a.ID, a.Role, lookup.Names{a.Principal: a.Name}.Label(a.Principal), directory.Label(subscription), scope)
+		t.Add(a.ID, a.Role, cmp.Or(principals[a.Principal], a.Name, a.Principal), directory.Label(subscription), scope)
 	}
 	return t
 }

@@ -194,12 +194,20 @@ func Directory(ctx context.Context, cl *client.Client) Names {
 	return names
 }
 
-// Principals returns the names of the principals that the caller may list.
+// Principals returns the names of the principals that the caller may list. Those that share a name also get the start
+// of their id.
 func Principals(ctx context.Context, cl *client.Client) Names {
 	names := Names{}
 	principals, _ := cl.Principals(ctx, "")
+	namesakes := map[string]int{}
+	for _, p := range principals.Value {
+		namesakes[strings.ToLower(p.Name)]++
+	}
 	for _, p := range principals.Value {
 		names[p.ID] = p.Name
+		if namesakes[strings.ToLower(p.Name)] > 1 {
+			names[p.ID] = fmt.Sprintf("%s (%.8s)", p.Name, p.ID)
+		}
 	}
 	return names
 }
