@@ -215,9 +215,9 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		out.Node = string(p.Claim.Node)
 	}
 
-	if p.Whole() {
+	if p.Whole() || out.Unavailable {
 		unverified := v.UnverifiedReplica(p.Key.Disk)
-		out.ReadingBack = unverified != nil && unverified.Key == p.Key
+		out.ReadingBack = !out.Unavailable && unverified != nil && unverified.Key == p.Key
 		out.Left = 0
 		if out.Total == 0 {
 			out.Total = p.Stored // it was uploaded here

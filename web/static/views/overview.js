@@ -55,7 +55,11 @@ function countTiles({ allHosts: { total, failed, revoked }, hosts = [], stoppedR
   const items = total
     ? [['Failed hosts', value(failed, firstWith('failed')), among], ['Hosts with a revoked version', value(revoked, firstWith('revoked')), among]]
     : [];
-  if (stores) items.push(['Full stores', value(stores.filter(({ state, cause = 'noSpace' }) => state === 'full' && cause === 'noSpace').length, href('/cluster')), `of ${count(stores.length, 'store')}`]);
+  /** @param {string} label @param {(store: Store) => boolean} counts */
+  const addStores = (label, counts) =>
+    stores && items.push([label, value(stores.filter(counts).length, href('/cluster')), `of ${count(stores.length, 'store')}`]);
+  addStores('Unavailable stores', ({ state }) => state !== 'ok' && state !== 'full');
+  addStores('Full stores', ({ state, cause = 'noSpace' }) => state === 'full' && cause === 'noSpace');
   return items.length > 0 && tiles(...items);
 }
 

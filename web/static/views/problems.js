@@ -46,7 +46,7 @@ function outageNotice({ region, store, cause, versions, unserved, example: { sub
   const example = link(href(resourcePath(...names), { subscription }), names.join('/'));
   return notice(unserved ? 'bad' : 'warn', `${count(versions, 'version')} with an unavailable replica in ${region}/${store}`,
     withCause && h('div', {}, `Cause: ${cause}.`),
-    unserved ? [`No region serves ${number(unserved)} of them, such as `, example, '.']
+    unserved ? ['No region serves ', unserved > 1 && `${number(unserved)} of them, such as `, example, '.']
       : ['Other replicas serve ', versions > 1 && 'all of them, such as ', example, '.']);
 }
 
