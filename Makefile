@@ -250,6 +250,8 @@ test-terraform: build ## the Terraform and Packer examples, with tools from cond
 	python3 testing/clients/terraform.py $(LOGGIA_BIN)
 
 test-browser: build web/node_modules ## the web console in Chromium, with axe-core (SCREENSHOTS=dir)
+	@scripts/setup.sh browser
+	@$(GO) run ./scripts/s3install versitygw
 	@$(GO) -C testing/harness/oidcop build -o $(CURDIR)/$(BIN)/oidcop .
 	node --test --test-concurrency=1 --test-reporter=spec web/test/*.test.js
 

@@ -51,6 +51,9 @@ clients npm npm
 browser chromium chromium
 browser node nodejs
 browser npm npm
+browser curl curl
+browser openssl openssl
+browser haproxy haproxy
 systemd systemd-nspawn systemd-container
 systemd mmdebstrap mmdebstrap
 systemd ip iproute2
@@ -148,7 +151,7 @@ tasks=" ${*:-all} "
 unpack_servers() (
   tools=${LOGGIA_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/loggia/tools/bin}
   PATH=$PATH:$tools
-  for program in prometheus promtool nginx; do
+  for program; do
     present "$program" && continue
     if ! present apt-get; then
       echo "setup.sh: no apt-get here; put $program on the PATH" >&2
@@ -162,7 +165,8 @@ unpack_servers() (
     rm -rf "$work"
   done
 )
-if [[ $tasks == *" all "* || $tasks == *" test "* ]]; then unpack_servers; fi
+if [[ $tasks == *" all "* || $tasks == *" test "* ]]; then unpack_servers prometheus promtool nginx; fi
+if [[ $tasks == *" browser "* ]]; then unpack_servers nginx; fi
 
 # Debian 12 has libvirt's services in a package of their own, which is not installed. Elsewhere they come with the daemon.
 if [[ $tasks == *" hosts "* ]] && ! present libvirtd && ! grep -qx VERSION_CODENAME=bookworm /etc/os-release; then

@@ -11,7 +11,7 @@ export function launch() {
   return chromium.launch({
     executablePath: process.env.CHROMIUM ?? execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
     args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update',
-      '--disable-sync', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
+      '--disable-sync', '--no-proxy-server', '--host-resolver-rules=MAP gallery.example.org 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
   });
 }
 

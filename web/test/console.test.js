@@ -281,7 +281,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
   });
 
   step('OIDC login returns to the deep link with the roles of the groups', async () => {
-    await cluster.addIssuer('east');
+    await cluster.addIssuer(cluster.address('east'));
     await cluster.sh(`loggia acl principal create builders --kind group --issuer corp --subject builders
       loggia acl role assign Reader builders --scope ${(await cluster.api('GET', '/galleries/prod')).id}`);
     await page.context().clearCookies();
