@@ -91,7 +91,9 @@ func compareReplicas(status v1.Status, s v1.StoreStatus) error {
 				}
 			}
 		}
-		guarded := slices.ContainsFunc(s.LastCopies, func(last string) bool { return strings.Contains(last, name) })
+		guarded := slices.ContainsFunc(s.LastCopies, func(last string) bool {
+			return strings.Contains(strings.Replace(last, "/@", "/", 1), name) // a status omits the mark of an application
+		})
 		for disk := range here {
 			if !elsewhere[disk] && !guarded {
 				return fmt.Errorf("%s has no other readable replica, and is not among the last copies %v", name, s.LastCopies)
