@@ -17,6 +17,7 @@ import (
 // The jobs that the code refers to.
 const (
 	jobPublish     = "publish"
+	jobEstimate    = "replicate-dry-run"
 	jobReplicate   = "replicate"
 	jobVerify      = "verify"
 	jobImport      = "bundle-import"
@@ -43,7 +44,9 @@ func (j job) String() string { return j.name }
 
 // allJobs run in this order.
 var allJobs = []job{
+	{"publish-dry-run", (*site).estimatePublish},
 	{jobPublish, (*site).publishNew},
+	{jobEstimate, (*site).estimateReplication},
 	{jobReplicate, (*site).replicateUpdate},
 	{"diff", (*site).diff},
 	{jobVerify, (*site).verify},
@@ -80,6 +83,14 @@ func (s *site) runJobs(ctx context.Context, found *results) error {
 		fmt.Printf("%s, %s: %.1f s of CPU time; done after %.0f s\n", found.Update, j.name, c.CPU.Seconds(), time.Since(began).Seconds())
 	}
 	return nil
+}
+
+func (s *site) estimatePublish(ctx context.Context) (cost, error) {
+	return s.measureCommand(ctx, "publish", s.disk(), newVersion, "--regions", source, "--dry-run")
+}
+
+func (s *site) estimateReplication(ctx context.Context) (cost, error) {
+	return s.measureCommand(ctx, "version", "update", newVersion, "--regions", source+","+replica, "--dry-run")
 }
 
 func (s *site) publishNew(ctx context.Context) (cost, error) {

@@ -82,7 +82,7 @@ func (s *site) publishOld(ctx context.Context, found *results) (err error) {
 		}
 	}
 	holders := source
-	if s.selected(jobReplicate) {
+	if s.selected(jobReplicate) || s.selected(jobEstimate) {
 		holders += "," + replica
 	}
 	if s.selected(jobImport) {
