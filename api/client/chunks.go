@@ -1,10 +1,7 @@
 package client
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"io"
 
 	"loggia/api/v1"
 	"loggia/internal/digest"
@@ -15,13 +12,39 @@ import (
 
 // Chunks calls fn for each chunk of a version's disks, repeats included. It reads only the manifests.
 func (c *Client) Chunks(ctx context.Context, v v1.Version, fn func(chunk.Ref) error) error {
-	for _, d := range v.Disks {
-		root, err := digest.Parse(d.Root)
-		if err == nil {
-			err = c.Disk(v.Gallery, v.Image, v.Name, d.LUN).chunks(ctx, root, fn)
+	none := func(manifest.SpanRef) bool { return false }
+	return c.Spans(ctx, v, none, func(_ manifest.SpanRef, chunks []chunk.Ref) error {
+		for _, ref := range chunks {
+			if err := fn(ref); err != nil {
+				return err
+			}
 		}
+		return nil
+	})
+}
+
+// Spans calls fn for each span of a version's disks that has data, with its chunks, repeats included. If known returns true
+// for a span, its leaf is not fetched, and fn gets no chunks.
+func (c *Client) Spans(ctx context.Context, v v1.Version, known func(manifest.SpanRef) bool,
+	fn func(manifest.SpanRef, []chunk.Ref) error) error {
+	for _, d := range v.Disks {
+		tree, err := c.Manifest(ctx, v, d)
 		if err != nil {
 			return err
+		}
+		tree.Skip = known
+		for _, span := range tree.Spans {
+			var chunks []chunk.Ref
+			if !known(span) {
+				leaf, err := manifest.ReadLeaf(ctx, tree, tree.Root, span)
+				if err != nil {
+					return err
+				}
+				chunks = leaf.Chunks()
+			}
+			if err := fn(span, chunks); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -36,39 +59,4 @@ func (c *Client) Manifest(ctx context.Context, v v1.Version, d v1.Disk) (*pull.R
 	disk := c.Disk(v.Gallery, v.Image, v.Name, d.LUN)
 	disk.uncounted = true
 	return pull.OpenRemoteTree(ctx, disk, root, nil)
-}
-
-func (d *Disk) chunks(ctx context.Context, id digest.Digest, fn func(chunk.Ref) error) error {
-	d.uncounted = true
-	stream, err := d.Tree(ctx)
-	if err != nil {
-		return err
-	}
-	defer stream.Close()
-	root, err := manifest.Open(ctx, streamedNodes{stream}, id)
-	if err != nil {
-		return err
-	}
-	return manifest.Walk(ctx, streamedNodes{stream}, root, func(_ int64, leaf *manifest.Leaf) error {
-		for _, e := range leaf.Entries {
-			if e.Hole() {
-				continue
-			}
-			if err := fn(chunk.Ref(e)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// streamedNodes is a manifest.Getter for one walk, which asks for nodes in the order of the stream.
-type streamedNodes struct{ pull.NodeReader }
-
-func (s streamedNodes) Node(context.Context, chunk.ID) ([]byte, error) {
-	node, err := s.Next()
-	if errors.Is(err, io.EOF) {
-		err = io.ErrUnexpectedEOF
-	}
-	return bytes.Clone(node), err
 }

@@ -166,7 +166,7 @@ type tree struct {
 
 func (t *tree) open(node int64) error {
 	header := t.d.hints()
-	if t.d.uncounted || t.given > 0 {
+	if t.given > 0 {
 		header[v1.UncountedHeader] = "1"
 	}
 	body, err := t.d.c.stream(t.ctx, node, call{method: get, path: t.d.path + "/tree", header: header})

@@ -38,8 +38,27 @@ func (s *Scratch) Remote(ctx context.Context, from pull.Source, root chunk.ID) (
 		return nil, err
 	}
 	defer tree.Close()
+	return s.remote(ctx, from, root, nodeStream{tree})
+}
+
+// RemoteDisk is a source that can also send parts of its manifest.
+type RemoteDisk interface {
+	pull.Source
+	pull.PartSource
+}
+
+// RemoteLike is like Remote, but downloads only the leaves that another disk lacks.
+func (s *Scratch) RemoteLike(ctx context.Context, from RemoteDisk, root chunk.ID, like *Source) (*Source, error) {
+	tree, err := pull.OpenRemoteTree(ctx, from, root, like.records)
+	if err != nil {
+		return nil, err
+	}
+	return s.remote(ctx, from, root, tree)
+}
+
+func (s *Scratch) remote(ctx context.Context, from pull.Source, root chunk.ID, tree manifest.Getter) (_ *Source, err error) {
 	src := &Source{records: s.newRecords(nil), offsets: s.newRefTable(), remote: from}
-	nodes := nodeStream{tree, src.records}
+	nodes := savedNodes{tree, src.records}
 	if src.root, err = manifest.Open(ctx, nodes, root); err == nil {
 		err = src.index(ctx, nodes)
 	}
@@ -88,18 +107,26 @@ func isManifestFault(err error) bool {
 		errors.Is(err, manifest.ErrVersion)
 }
 
-// nodeStream adapts a stream of nodes to manifest.Getter for one walk, and saves each node in keep. It ignores the
-// requested id, because the walk requests nodes in the order of the stream and verifies each.
-type nodeStream struct {
-	pull.NodeReader
-	keep *records
-}
+// nodeStream adapts a stream of nodes to manifest.Getter for one walk. It ignores the requested id, because the walk
+// requests nodes in the order of the stream and verifies each.
+type nodeStream struct{ pull.NodeReader }
 
-func (s nodeStream) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+func (s nodeStream) Node(context.Context, chunk.ID) ([]byte, error) {
 	node, err := s.Next()
 	if errors.Is(err, io.EOF) { // a walk would mistake io.EOF for the end of the tree
 		return nil, fmt.Errorf("%w: the manifest is truncated", pull.ErrVerification)
 	}
+	return node, err
+}
+
+// savedNodes saves each node that is read in keep.
+type savedNodes struct {
+	from manifest.Getter
+	keep *records
+}
+
+func (s savedNodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+	node, err := s.from.Node(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,17 @@ func (l *Leaf) AddChunk(ref chunk.Ref) {
 	l.Entries = append(l.Entries, Entry{ID: ref.ID, Length: ref.Length})
 }
 
+// Chunks returns the entries that are not holes, repeats included.
+func (l *Leaf) Chunks() []chunk.Ref {
+	refs := make([]chunk.Ref, 0, len(l.Entries))
+	for _, e := range l.Entries {
+		if !e.Hole() {
+			refs = append(refs, chunk.Ref(e))
+		}
+	}
+	return refs
+}
+
 // AddHole appends a hole of length bytes, and merges it with a preceding hole.
 func (l *Leaf) AddHole(length uint32) {
 	if n := len(l.Entries); n > 0 && l.Entries[n-1].Hole() {

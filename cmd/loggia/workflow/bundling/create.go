@@ -144,7 +144,7 @@ func (e *Export) addDisks(ctx context.Context, cl *client.Client, o CreateOption
 
 		root, err := digest.Parse(base.Disks[at].Root)
 		if err == nil {
-			in.Base, err = e.scratch.Remote(ctx, cl.Disk(base.Gallery, base.Image, base.Name, disk.LUN), root)
+			in.Base, err = e.scratch.RemoteLike(ctx, cl.Disk(base.Gallery, base.Image, base.Name, disk.LUN), root, in.Disk)
 		}
 		if err != nil {
 			return fmt.Errorf("--base: %w", err)

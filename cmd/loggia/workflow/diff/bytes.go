@@ -81,11 +81,8 @@ func eachChunk(ctx context.Context, tree *pull.RemoteTree, excluded map[chunk.ID
 		if err != nil {
 			return err
 		}
-		for _, e := range leaf.Entries {
-			if e.Hole() {
-				continue
-			}
-			if err := fn(chunk.Ref(e)); err != nil {
+		for _, ref := range leaf.Chunks() {
+			if err := fn(ref); err != nil {
 				return err
 			}
 		}

@@ -60,9 +60,9 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		Sample:        sampleOf(ctx, nil, r.Sources...),
 		VersionPatch:  v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags},
 	}
-	missing := func(known *idset.Set, _ int64) (bytes int64, err error) {
+	missing := func(known baseData, _ int64) (bytes int64, err error) {
 		for _, s := range r.Sources {
-			result, err := transfer.Run(ctx, discardingRemote{known}, s.Disk, p.transferOptions())
+			result, err := transfer.Run(ctx, discardingRemote{known.chunks}, s.Disk, p.transferOptions())
 			if err != nil {
 				return 0, fmt.Errorf("%s: %w", s.Path, err)
 			}
@@ -77,22 +77,43 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 // to find the chunks that each region lacks, and assumes that they compress as well as the whole version.
 func (p Publisher) EstimateUpdate(ctx context.Context, v v1.Version, patch v1.VersionPatch) (v1.Estimate, error) {
 	cl := p.Client
-	return refineEstimate(ctx, cl, v, v1.EstimateRequest{VersionPatch: patch}, nil, func(known *idset.Set, whole int64) (int64, error) {
+	return refineEstimate(ctx, cl, v, v1.EstimateRequest{VersionPatch: patch}, nil, func(known baseData, whole int64) (int64, error) {
 		var total, missing float64
-		err := cl.Chunks(ctx, v, func(ref chunk.Ref) error {
-			_, present, err := known.Get(ref.ID)
-			total += float64(ref.Length)
-			if !present {
-				missing += float64(ref.Length)
+		err := cl.Spans(ctx, v, known.hasLeaf, func(span manifest.SpanRef, chunks []chunk.Ref) error {
+			total += float64(span.Bytes)
+			for _, ref := range chunks {
+				if _, present, err := known.chunks.Get(ref.ID); err != nil {
+					return err
+				} else if !present {
+					missing += float64(ref.Length)
+				}
 			}
-			return err
+			return nil
 		})
 		return int64(math.Round(float64(whole) * missing / max(total, 1))), err
 	})
 }
 
+// baseData is what the base versions of a region hold. Most of their leaves are the same, and each is read once.
+type baseData struct {
+	chunks *idset.Set
+	leaves map[chunk.ID]bool
+}
+
+func (b baseData) hasLeaf(span manifest.SpanRef) bool { return b.leaves[span.ID] }
+
+func (b baseData) add(span manifest.SpanRef, chunks []chunk.Ref) error {
+	for _, ref := range chunks {
+		if err := b.chunks.Add(ref.ID, 0); err != nil {
+			return err
+		}
+	}
+	b.leaves[span.ID] = true
+	return nil
+}
+
 // missingFunc returns the compressed bytes that a region with the known chunks lacks. whole is the server's upper bound.
-type missingFunc func(known *idset.Set, whole int64) (int64, error)
+type missingFunc func(known baseData, whole int64) (int64, error)
 
 // refineEstimate improves the server's estimate in 3 steps. It requests the base versions that each region has,
 // measures with missing how many bytes each region lacks, and requests the transfer times for those sizes. uploadBases
@@ -128,8 +149,8 @@ func refineEstimate(ctx context.Context, cl *client.Client, v v1.Version, reques
 }
 
 func measureRegion(ctx context.Context, cl *client.Client, r v1.RegionEstimate, missing missingFunc) (int64, error) {
-	known := idset.New("", 0)
-	defer known.Close()
+	known := baseData{chunks: idset.New("", 0), leaves: map[chunk.ID]bool{}}
+	defer known.chunks.Close()
 	for _, name := range r.Bases {
 		n := strings.Split(name, "/")
 		if len(n) != 3 {
@@ -137,7 +158,7 @@ func measureRegion(ctx context.Context, cl *client.Client, r v1.RegionEstimate, 
 		}
 		base, err := cl.Version(ctx, n[0], n[1], n[2], "")
 		if err == nil {
-			err = cl.Chunks(ctx, base, func(ref chunk.Ref) error { return known.Add(ref.ID, 0) })
+			err = cl.Spans(ctx, base, known.hasLeaf, known.add)
 		}
 		// A missing or revoked base only raises the estimate.
 		if err != nil && !errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, gallery.ErrRevoked) {

@@ -14,6 +14,7 @@ import (
 	"loggia/internal/printable"
 	"loggia/transfer/chunk"
 	"loggia/transfer/idset"
+	"loggia/transfer/manifest"
 )
 
 // Total is what a plan would transfer and store.
@@ -28,8 +29,9 @@ type Total struct {
 // estimator counts the data that several versions of a definition share only once.
 type estimator struct {
 	*Plan
-	known     *idset.Set      // the chunks that the region has or gets for the current definition and encryption set
-	read      map[string]bool // the versions in known
+	known     *idset.Set         // the chunks that the region has or gets for the current definition and encryption set
+	read      map[string]bool    // the versions in known
+	leaves    map[chunk.ID]int64 // the leaves in known, with the distinct bytes that each added to the first version that had it
 	seconds   float64
 	unlimited bool
 }
@@ -46,7 +48,7 @@ func (p *Plan) Estimate(ctx context.Context, progress func(done int)) error {
 		progress(i)
 		if i == 0 || group(c) != group(order[i-1]) {
 			e.known.Close()
-			e.known, e.read = idset.New("", 0), map[string]bool{}
+			e.known, e.read, e.leaves = idset.New("", 0), map[string]bool{}, map[chunk.ID]int64{}
 		}
 		if err := c.record(e.add(ctx, c)); err != nil {
 			return err
@@ -157,32 +159,53 @@ func (e *estimator) missingPart(ctx context.Context, c *Change, bases []string) 
 		e.read[name] = true
 		base, err := e.cl.Version(ctx, v.Gallery, v.Image, name[strings.LastIndexByte(name, '/')+1:], "")
 		if err == nil {
-			err = e.cl.Chunks(ctx, base, func(ref chunk.Ref) error { return e.known.Add(ref.ID, 0) })
+			_, _, err = e.addChunks(ctx, base)
 		}
 		if err != nil && !unreadable(err) {
 			return 0, err
 		}
 	}
 
-	own := idset.New("", 0) // the stored size counts a repeated chunk once
-	defer own.Close()
-	var total, missing float64
-	err := e.cl.Chunks(ctx, v, func(ref chunk.Ref) error {
-		if first, err := own.AddNew(ref.ID, 0); !first || err != nil {
-			return err
-		}
-		isNew, err := e.known.AddNew(ref.ID, 0)
-		total += float64(ref.Length)
-		if isNew {
-			missing += float64(ref.Length)
-		}
-		return err
-	})
+	total, missing, err := e.addChunks(ctx, v)
 	if unreadable(err) {
 		c.Note = "counted in full, because its manifest cannot be read through this node"
 		return 1, nil
 	}
-	return missing / max(total, 1), err
+	return float64(missing) / float64(max(total, 1)), err
+}
+
+// addChunks adds a version to known. It returns the bytes of its distinct chunks, since the stored size counts a repeated
+// chunk once, and the part of those that was missing. A leaf that an earlier version had is not read again.
+func (e *estimator) addChunks(ctx context.Context, v v1.Version) (total, missing int64, err error) {
+	own := idset.New("", 0)
+	defer own.Close()
+	counted := map[chunk.ID]bool{}
+	wasRead := func(span manifest.SpanRef) bool {
+		_, ok := e.leaves[span.ID]
+		return ok
+	}
+	err = e.cl.Spans(ctx, v, wasRead, func(span manifest.SpanRef, chunks []chunk.Ref) error {
+		distinct := e.leaves[span.ID]
+		for _, ref := range chunks {
+			first, ownErr := own.AddNew(ref.ID, 0)
+			isNew, knownErr := e.known.AddNew(ref.ID, 0)
+			if err := errors.Join(ownErr, knownErr); err != nil {
+				return err
+			}
+			if first {
+				distinct += int64(ref.Length)
+			}
+			if isNew {
+				missing += int64(ref.Length)
+			}
+		}
+		if !counted[span.ID] {
+			total += distinct
+		}
+		counted[span.ID], e.leaves[span.ID] = true, distinct
+		return nil
+	})
+	return total, missing, err
 }
 
 // unreadable reports whether an error only means that a manifest is not available for the comparison.
