@@ -21,7 +21,8 @@ func Diff(env *cli.Env) *cobra.Command {
 		Short: "Compare the settings, disks and bytes of two versions",
 		Long: `Show what changes from the first version to the second. VERSION may be latest or a channel. Bytes are
 counted in chunks from the manifests, so no disk data is downloaded. The connected region must hold both
-versions for that. The exit code is 0 whether or not the versions differ.`,
+versions for that. A difference below about 0.1% of a disk's data may include copies of unchanged data. The exit
+code is 0 whether or not the versions differ.`,
 		Args:    cobra.ExactArgs(2),
 		GroupID: cli.GroupImages,
 		Example: "  loggia diff prod/debian/1.0.0 prod/debian/latest",
