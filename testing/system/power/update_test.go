@@ -120,7 +120,7 @@ func TestPowerCutsDuringAnUpdate(t *testing.T) {
 		s.wantVersion(s.imagePath("i-stable.raw"), next)
 		s.wantVersion(s.versionFile(next-1), next-1)
 		if installed, err := os.Stat(s.versionFile(next)); err != nil || !os.SameFile(spare, installed) {
-			t.Logf("after change %d, the update wrote a new file", changes)
+			t.Errorf("after change %d, the update wrote a new file", changes)
 		}
 		if spares, _ := filepath.Glob(s.imagePath(".*.spare")); len(spares) == 0 {
 			s.releaseToHost() // the cut came before the journal had the new spare
