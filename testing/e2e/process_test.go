@@ -239,6 +239,7 @@ func (r result) name() string { return "loggia " + strings.Join(r.args, " ") }
 // ok expects success and returns what was printed.
 func (u user) ok(t *testing.T, args ...string) string {
 	t.Helper()
+	emptyPullOutput(t, args)
 	r := u.run(t, args...)
 	if r.code != 0 {
 		t.Fatalf("%s: exit %d\n%s%s", r.name(), r.code, r.out, r.err)

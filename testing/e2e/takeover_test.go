@@ -155,6 +155,7 @@ func followRestoreRunbook(t *testing.T, regions []string, stores map[string]stri
 	out := filepath.Join(dir, "out")
 	for name, want := range map[string]string{"g/secret/1.0.0": "g/secret/1.0.0", "g/secret/beta": "g/secret/2.0.0", "g/os/stable": "g/os/3.0.0"} {
 		for _, region := range regions {
+			emptyPullOutput(t, []string{"pull", "-o", out})
 			eventually(t, name+" in "+region, func() error {
 				if r := s.at(region).run(t, "pull", name, "-o", out); r.code != 0 {
 					return fmt.Errorf("%s", r.err)
