@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -143,6 +144,9 @@ func (w *worker) install(ctx context.Context, g goal) (h held, err error) {
 	if err != nil {
 		return h, err
 	}
+	if h, found := w.joinShared(ctx, g, r); found {
+		return h, nil
+	}
 	if err := w.download(ctx, g, &r); err != nil {
 		return h, err
 	}
@@ -161,6 +165,41 @@ func (w *worker) install(ctx context.Context, g goal) (h held, err error) {
 		}
 	}
 	return h, fmt.Errorf("install version %s: %w", g.version.Name, err)
+}
+
+// joinShared starts to use the files that another name has installed, if they are intact and this name would plan the same
+// object. That saves writing a download which create would discard.
+func (w *worker) joinShared(ctx context.Context, g goal, r driver.Release) (h held, found bool) {
+	var candidates []driver.Object
+	w.agent.mu.Lock()
+	for _, o := range w.agent.journal.Objects {
+		if o.Driver == w.DriverName && o.Image == w.imageKey && o.Release.Same(g.release) && len(o.Files) == len(r.Disks) {
+			candidates = append(candidates, o.Object)
+		}
+	}
+	w.agent.mu.Unlock()
+
+	r.Disks = slices.Clone(r.Disks)
+	for _, o := range candidates {
+		for i := range r.Disks {
+			r.Disks[i].Path = o.Files[i]
+		}
+		if planned, err := w.Driver.Plan(ctx, r); err != nil || planned.ID != o.ID {
+			continue
+		}
+		_ = w.withObject(ctx, o.ID, func(shared held) error { // after an error, install downloads the version
+			state, err := w.examine(ctx, shared)
+			found = err == nil && state == driver.Installed && shared.Release.Same(g.release)
+			if found {
+				w.updateObject(o.ID, func(o *object) { w.addUse(o); w.entry.Window = "" })
+			}
+			return err
+		})
+		if found {
+			return w.object(o.ID)
+		}
+	}
+	return h, false
 }
 
 // create makes sure that a planned object exists and that this name uses it. The caller has its lock.

@@ -232,3 +232,29 @@ func TestKillWhileTheSpareIsOverwritten(t *testing.T) {
 		})
 	}
 }
+
+// The first channel to get a version downloads it, with the spare that the second has pruned.
+func TestChannelsShareDownloadsAndSpares(t *testing.T) {
+	test(t, func(h *host) {
+		const canary = "g/i/canary"
+		h.contents = map[string]string{}
+		h.images = append(h.images, h.image(canary))
+		dir := h.inDirectory(&h.images[0], "raw")
+		h.inDirectory(&h.images[1], "raw")
+		for i, number := range []string{"1.0.0", "2.0.0", "3.0.0", "4.0.0"} {
+			path := filepath.Join(t.TempDir(), "disk")
+			h.must(os.WriteFile(path, []byte(number), 0o600))
+			root := must(diskFile{Path: path, Format: "raw"}.contentRoot(h.t.Context(), h.budget))
+			h.contents[root] = number
+			h.publish("g/i/"+number, root)
+			for _, channel := range []string{canary, stable} {
+				h.move(channel, number)
+				_ = h.run(h.t.Context(), true) // fails while stable does not exist
+			}
+			h.wantCalls("download", i+1)
+		}
+		h.wantCalls("overwrite 1.0.0", 1)
+		h.wantFiles(dir, "i-3.0.0=3.0.0 i-4.0.0=4.0.0 i-canary=4.0.0 i-stable=4.0.0")
+		h.wantHidden(dir, "2.0.0")
+	})
+}
