@@ -3,18 +3,18 @@ package status
 import (
 	"slices"
 
-	"loggia/cluster/gossip"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
 // DisplayState is the state for status, the list of problems, the lists of stores and the console. It adds one rule to
-// ObservedState: a store whose nodes are all shown as dead is unavailable at once. The leader records that only later,
-// so that a restart moves no replicas. This state never decides a write.
+// ObservedState: a store whose nodes are all missing and unreachable is unavailable at once. The leader records that only
+// later, so that a restart moves no replicas. This state never decides a write.
 type DisplayState struct {
 	Observed *ObservedState
 	Nodes    interface {
-		Shown(gallery.NodeID) gossip.Alive
+		Missing(gallery.NodeID) bool
+		Reaches(gallery.NodeID) bool
 	}
 }
 
@@ -29,7 +29,7 @@ func (d DisplayState) correct(v *state.View) *state.View {
 	if _, known := d.Observed.Raft.Leader(); !known {
 		return d.Observed.correct(v)
 	}
-	mayRun := func(id gallery.NodeID) bool { return d.Nodes.Shown(id) != gossip.IsDead }
+	mayRun := func(id gallery.NodeID) bool { return !d.Nodes.Missing(id) || d.Nodes.Reaches(id) }
 	var changed []*gallery.Store
 	for _, recorded := range v.Stores("") {
 		if len(recorded.Nodes) > 0 && !slices.ContainsFunc(recorded.Nodes, mayRun) {

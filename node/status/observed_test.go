@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"loggia/cluster/gossip"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -37,26 +36,22 @@ func twoStores(t *testing.T) *state.View {
 	return recorded.View()
 }
 
-// otherNodeIs shows the node "other" in one state, and all others as alive.
-type otherNodeIs gossip.Alive
+// otherNode describes the node "other". All others run.
+type otherNode struct{ missing, reached bool }
 
-func (s otherNodeIs) Shown(id gallery.NodeID) gossip.Alive {
-	if id == "other" {
-		return gossip.Alive(s)
-	}
-	return gossip.IsAlive
-}
+func (n otherNode) Missing(id gallery.NodeID) bool { return id == "other" && n.missing }
+func (n otherNode) Reaches(id gallery.NodeID) bool { return id != "other" || n.reached }
 
-func TestStoreOfADeadNodeIsUnavailableBeforeTheLeaderRecordsIt(t *testing.T) {
+func TestStoreOfAMissingNodeIsUnavailableBeforeTheLeaderRecordsIt(t *testing.T) {
 	v := twoStores(t)
-	for shown, want := range map[gossip.Alive]gallery.StoreState{
-		gossip.IsAlive:   gallery.StoreOK,
-		gossip.IsUnknown: gallery.StoreOK, // this node has just started
-		gossip.IsDead:    gallery.StoreUnavailable,
+	for other, want := range map[otherNode]gallery.StoreState{
+		{}:                             gallery.StoreOK, // only the link from this node is down
+		{missing: true, reached: true}: gallery.StoreOK, // gossip has just started
+		{missing: true}:                gallery.StoreUnavailable,
 	} {
-		seen := DisplayState{Observed: &ObservedState{Raft: sight{leader: true}}, Nodes: otherNodeIs(shown)}.correct(v)
+		seen := DisplayState{Observed: &ObservedState{Raft: sight{leader: true}}, Nodes: other}.correct(v)
 		if got, _ := seen.Store("far").Condition(); got != want || !seen.Store("own").Readable() {
-			t.Errorf("%s: the store is %s, want %s, and the other is %+v", shown, got, want, seen.Store("own"))
+			t.Errorf("%+v: the store is %s, want %s, and the other is %+v", other, got, want, seen.Store("own"))
 		}
 	}
 }

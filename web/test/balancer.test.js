@@ -94,7 +94,7 @@ story('behind a load balancer', startRegion, () => {
     await follow('Cluster');
     await see('3 of 3');
     await cluster.kill('c');
-    await cluster.until("loggia doctor | grep -q '2 of 3 voters'");
+    await cluster.until('loggia members | grep -qw dead');
     await see('unreachable', table('Nodes'));
     await see(/^ok$/, table('Stores'));
   });

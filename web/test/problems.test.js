@@ -22,7 +22,7 @@ story('a stopped region', () => cluster.start(), () => {
     for (const region of cluster.regions) await cluster.startAlone(region);
     await cluster.until('[ "$(loggia members | grep -c alive)" = 3 ] && [ "$(loggia store list | grep -cw ok)" = 3 ]');
     await cluster.kill();
-    await cluster.until("loggia doctor | grep -q '2 of 3 voters'");
+    await cluster.until('loggia members | grep asia | grep -qw dead');
     assert.match(await cluster.sh('loggia store list | grep asia'), /unavailable/); // at once, before the leader records it
 
     await logIn(cluster.env.LOGGIA_TOKEN, '/');

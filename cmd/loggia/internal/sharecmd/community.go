@@ -54,8 +54,8 @@ func catalogCommand(env *cli.Env, kind gallery.SharedKind, parent, short string)
 			t.Head = append(t.Head, "LEGAL AGREEMENT")
 		}
 		for _, i := range catalog.Value {
-			row := []string{i.Latest.ID, releaseNames(i.Latest), i.OSType + " " + i.Architecture, describe.TargetText(i.Latest.TargetRegions),
-				cmp.Or(i.PublisherContact, i.Publisher), i.EULA}
+			row := []string{i.Latest.ID, releaseNames(i.Latest), i.OSType + " " + i.Architecture,
+				describe.TargetText(i.Latest.TargetRegions), cmp.Or(i.PublisherContact, i.Publisher), i.EULA}
 			t.Add(row[:len(t.Head)]...)
 		}
 		return env.UI.Print(catalog.Value, t)
