@@ -77,6 +77,7 @@ type Disk struct {
 
 	mu           sync.Mutex
 	inFlight     map[chunk.ID]*pending
+	queued       []queuedRead           // oldest first
 	leafRequests map[int64]*leafRequest // by span
 }
 
@@ -163,13 +164,13 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 		d.misses.add(1)
 		defer d.misses.add(-1)
 	}
-	results := d.request(missing, d.demandSlots)
+	results := d.requestMerged(missing)
 	d.prefetch(d.readAhead.next(off, end))
 	for i := range results {
 		d.lastMiss.Store(new(time.Now()))
 		data, err := results[i].wait(ctx, missing[i])
-		// A background request can fail because of another chunk, or time out just after this read has joined it.
-		if err != nil && results[i].background && ctx.Err() == nil {
+		// A shared request can fail because of another chunk, or time out just after this read has joined it.
+		if err != nil && ctx.Err() == nil && results[i].shared {
 			data, err = d.request(missing[i:i+1], d.demandSlots)[0].wait(ctx, missing[i])
 		}
 		if err != nil {

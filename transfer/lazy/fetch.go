@@ -28,19 +28,27 @@ type pending struct {
 	data []byte
 	err  error
 
-	background bool // requested by read-ahead, Prefetch or Fill
+	// shared means that the request serves several reads, or read-ahead, Prefetch or Fill. It is final once done is closed.
+	shared bool
 }
 
 // finish sets the result and returns true, unless the result is already set. The caller must hold Disk.mu.
 func (p *pending) finish(data []byte, err error) bool {
+	if p.finished() {
+		return false
+	}
+	p.data = data
+	p.err = err
+	close(p.done)
+	return true
+}
+
+func (p *pending) finished() bool {
 	select {
 	case <-p.done:
-		return false
-	default:
-		p.data = data
-		p.err = err
-		close(p.done)
 		return true
+	default:
+		return false
 	}
 }
 
@@ -70,37 +78,62 @@ func (d *Disk) track(id chunk.ID) (*pending, bool) {
 func (d *Disk) request(extents []extent, slots chan struct{}) []*pending {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	results := make([]*pending, len(extents))
-	started := map[chunk.ID]*pending{}
-	var wants []pull.Want
-	for i, e := range extents {
-		var isNew bool
-		results[i], isNew = d.track(e.ID)
-		if !isNew {
-			continue
-		}
-		started[e.ID] = results[i]
-		results[i].background = slots == d.backgroundSlots
-		if span := e.at / d.outline.root.Shape().Span; len(wants) == 0 || wants[len(wants)-1].Span != span {
-			wants = append(wants, pull.Want{Span: span})
-		}
-		wants[len(wants)-1].IDs = append(wants[len(wants)-1].IDs, e.ID)
+	results, wanted := d.trackAll(extents)
+	for _, c := range wanted {
+		c.result.shared = slots == d.backgroundSlots
 	}
-	if len(wants) > 0 {
-		d.fetches.Go(func() { d.fetch(wants, started, slots) })
+	if len(wanted) > 0 {
+		d.fetches.Go(func() { d.fetch(slots, func() []wantedChunk { return wanted }) })
 	}
 	return results
 }
 
-func (d *Disk) fetch(wants []pull.Want, started map[chunk.ID]*pending, slots chan struct{}) {
-	slots <- struct{}{}
-	err := d.source.Fetch(d.ctx, wants, true, d.receive)
-	<-slots
+// requestMerged is request for a read, whose fetch may be merged with those of its neighbors while it waits for a slot.
+func (d *Disk) requestMerged(extents []extent) []*pending {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for id, p := range started {
-		if p.finish(nil, cmp.Or(err, errOmitted)) {
-			delete(d.inFlight, id)
+	results, wanted := d.trackAll(extents)
+	if len(wanted) > 0 {
+		d.queued = append(d.queued, wanted)
+		d.fetches.Go(func() { d.fetch(d.demandSlots, d.takeQueued) })
+	}
+	return results
+}
+
+// trackAll returns a result for each extent, and the chunks that the caller must fetch. The caller must hold d.mu.
+func (d *Disk) trackAll(extents []extent) (results []*pending, wanted []wantedChunk) {
+	results = make([]*pending, len(extents))
+	for i, e := range extents {
+		var isNew bool
+		if results[i], isNew = d.track(e.ID); isNew {
+			wanted = append(wanted, wantedChunk{e, results[i]})
+		}
+	}
+	return results, wanted
+}
+
+// fetch waits for a slot, and then requests the chunks that choose returns.
+func (d *Disk) fetch(slots chan struct{}, choose func() []wantedChunk) {
+	slots <- struct{}{}
+	chunks := choose()
+	var wants []pull.Want
+	for _, c := range chunks {
+		if span := c.at / d.outline.root.Shape().Span; len(wants) == 0 || wants[len(wants)-1].Span != span {
+			wants = append(wants, pull.Want{Span: span})
+		}
+		wants[len(wants)-1].IDs = append(wants[len(wants)-1].IDs, c.ID)
+	}
+	var err error
+	if len(wants) > 0 {
+		err = d.source.Fetch(d.ctx, wants, true, d.receive)
+	}
+	<-slots
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range chunks {
+		if c.result.finish(nil, cmp.Or(err, errOmitted)) {
+			delete(d.inFlight, c.ID)
 		}
 	}
 }
