@@ -64,6 +64,18 @@ type Digests struct {
 	Incus  digest.Digest     // of the Incus metadata followed by the qcow2 file
 }
 
+// Parts selects some of the Digests.
+type Parts uint8
+
+// The parts of Digests.
+const (
+	FileSums Parts = 1 << iota // SHA256 and SHA512
+	LayerSum
+	IncusSum
+
+	AllSums = FileSums | LayerSum | IncusSum
+)
+
 // Hasher computes the Digests of a version by reading its qcow2 file once, from start to end. It holds no buffers
 // between calls of Advance, so a caller can interleave many Hashers with little memory.
 type Hasher struct {
@@ -71,6 +83,9 @@ type Hasher struct {
 	offset, size          int64
 	file256, layer, incus *digest.Stream
 	file512               hash.Hash
+
+	parts Parts   // that are computed
+	known Digests // has the others
 }
 
 // NewHasher returns a Hasher at the start of a file.
@@ -85,7 +100,28 @@ func NewHasher(id Identity, qcow2 io.ReaderAt, size int64) (*Hasher, error) {
 		layer:   digest.NewStream(layerPrefix(size)),
 		incus:   digest.NewStream(IncusMetadata(id)),
 		file512: sha512.New(),
+		parts:   AllSums,
 	}, nil
+}
+
+// Skip makes the Hasher take some parts of its result from known. Call it before Advance.
+func (h *Hasher) Skip(parts Parts, known Digests) {
+	h.parts = AllSums &^ parts
+	h.known = known
+}
+
+// streams returns the SHA-256 streams that are computed.
+func (h *Hasher) streams() (streams []*digest.Stream) {
+	if h.parts&FileSums != 0 {
+		streams = append(streams, h.file256)
+	}
+	if h.parts&LayerSum != 0 {
+		streams = append(streams, h.layer)
+	}
+	if h.parts&IncusSum != 0 {
+		streams = append(streams, h.incus)
+	}
+	return streams
 }
 
 // Advance hashes up to limit more bytes. It returns the digests at the end of the file, and nil before. Do not call it
@@ -109,24 +145,34 @@ func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 		h.offset += int64(len(data))
 
 		hashing.Wait()
-		hashing.Go(func() {
-			digest.WriteAll([]*digest.Stream{h.file256, h.layer, h.incus}, data)
-			h.file512.Write(data)
-		})
+		hashing.Go(func() { digest.WriteAll(h.streams(), data) })
+		if h.parts&FileSums != 0 {
+			hashing.Go(func() { h.file512.Write(data) })
+		}
 	}
 	hashing.Wait()
 
 	if h.offset < h.size {
 		return nil, nil
 	}
-	h.layer.Write(tarSuffix(h.size))
-	return &Digests{
-		Size:   h.size,
-		SHA256: h.file256.Sum(),
-		SHA512: [sha512.Size]byte(h.file512.Sum(nil)),
-		Layer:  h.layer.Sum(),
-		Incus:  h.incus.Sum(),
-	}, nil
+	return h.result(), nil
+}
+
+func (h *Hasher) result() *Digests {
+	sums := h.known
+	sums.Size = h.size
+	if h.parts&FileSums != 0 {
+		sums.SHA256 = h.file256.Sum()
+		sums.SHA512 = [sha512.Size]byte(h.file512.Sum(nil))
+	}
+	if h.parts&LayerSum != 0 {
+		h.layer.Write(tarSuffix(h.size))
+		sums.Layer = h.layer.Sum()
+	}
+	if h.parts&IncusSum != 0 {
+		sums.Incus = h.incus.Sum()
+	}
+	return &sums
 }
 
 // shortRead returns the error to report for a read that ended before the declared size.

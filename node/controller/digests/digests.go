@@ -78,7 +78,7 @@ func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
 	wait = 0
 	for _, tenant := range slices.Sorted(maps.Keys(c.jobs)) {
 		j := c.jobs[tenant]
-		done, err := j.advance(ctx, c.o.Disks, c.sliceBytes)
+		done, err := j.advance(ctx, v, c.o.Disks, c.sliceBytes)
 		if err == nil && !done {
 			continue
 		}

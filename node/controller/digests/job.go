@@ -14,7 +14,7 @@ import (
 	"loggia/internal/feedformat"
 )
 
-// job reads each disk of a version once, over as many steps as that takes.
+// job reads each disk of a version at most once, over as many steps as that takes.
 type job struct {
 	row     *gallery.ImageVersion
 	digests gallery.FeedDigests
@@ -50,17 +50,30 @@ func (j *job) needed(v *state.View) bool {
 func (j *job) file() *gallery.FileDigests { return &j.digests.Files[j.current] }
 
 // advance hashes up to limit bytes of the current disk, and reports whether all disks are done.
-func (j *job) advance(ctx context.Context, disks fileserver.Versions, limit int64) (done bool, err error) {
+func (j *job) advance(ctx context.Context, v *state.View, disks fileserver.Versions, limit int64) (done bool, err error) {
 	if j.hasher == nil {
+		known, skipped := knownDigests(v, j.row, j.file().Disk)
+		if j.file().LUN != gallery.LUNOS {
+			skipped |= feedformat.LayerSum | feedformat.IncusSum // feeds serve a data disk only as a file
+		}
+		if skipped == feedformat.AllSums {
+			return j.finishDisk(known), nil
+		}
 		if err := j.open(ctx, disks); err != nil {
 			return false, err
 		}
+		j.hasher.Skip(skipped, known)
 	}
 	sums, err := j.hasher.Advance(ctx, limit)
 	if sums == nil {
 		return false, err
 	}
 	j.close()
+	return j.finishDisk(*sums), nil
+}
+
+// finishDisk records the digests of the current disk, and reports whether it was the last one.
+func (j *job) finishDisk(sums feedformat.Digests) bool {
 	file := j.file()
 	file.Size = sums.Size
 	file.SHA256 = sums.SHA256
@@ -71,7 +84,7 @@ func (j *job) advance(ctx context.Context, disks fileserver.Versions, limit int6
 	}
 	j.hasher = nil
 	j.current = j.current + 1
-	return j.current == len(j.digests.Files), nil
+	return j.current == len(j.digests.Files)
 }
 
 func (j *job) open(ctx context.Context, disks fileserver.Versions) error {
