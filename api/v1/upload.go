@@ -21,6 +21,7 @@ type UploadRequest struct {
 	// Location is the home region that the target will have, if that is not the node's. Its quotas apply.
 	Location string `json:"location,omitempty"`
 	// Sample is the header Loggia-Sample: some chunks of the disk, by which the node chooses bases. It is optional.
+	// If Base names versions, a sample makes the node add its own choice to them.
 	Sample string `json:"-"`
 	// StoredSize is the header Loggia-Stored-Size: the bytes that the disk takes in an empty store, or 0 if that is unknown.
 	StoredSize int64 `json:"-"`

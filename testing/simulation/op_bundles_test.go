@@ -11,6 +11,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/bundling"
 	"loggia/cmd/loggia/workflow/publish"
+	"loggia/transfer/bundle"
 	transfer "loggia/transfer/publish"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"
@@ -69,7 +70,7 @@ func (s *sim) bundleReader(v version, base *version, created *[]byte) reader {
 				seed = servetest.Disk(base.data)
 			}
 			var out bytes.Buffer
-			err = b.Extract(ctx, b.Disks[0], seed, func(disk pull.Source) error {
+			err = b.Extract(ctx, b.Disks[0], seed, func(disk *bundle.Disk) error {
 				_, err := pull.Stream(ctx, disk, &out, pull.Options{Root: b.Disks[0].Root, TempDir: s.dir})
 				return err
 			})

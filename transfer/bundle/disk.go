@@ -14,6 +14,9 @@ import (
 	"loggia/transfer/manifest"
 )
 
+// ErrBase wraps the error of a read that needed chunks of the base.
+var ErrBase = errors.New("read the base")
+
 // Disk is one disk of a bundle. It is a publish.Source and a pull.Source, which verify the bytes that they read.
 // It is safe for concurrent use.
 type Disk struct {
@@ -140,7 +143,7 @@ func (d *Disk) readChunks(ctx context.Context, refs []chunk.Ref, dst []byte) err
 	}
 	data := make([]byte, totalLength(fromBase)) // so that one request fetches them all
 	if err := d.base.ReadChunks(ctx, fromBase, data); err != nil {
-		return fmt.Errorf("read the base: %w", blameBundle(err))
+		return fmt.Errorf("%w: %w", ErrBase, blameBundle(err))
 	}
 	for _, target := range targets {
 		data = data[copy(target, data):]
@@ -181,16 +184,8 @@ func extentsOf(root manifest.Root, span int64, leaf *manifest.Leaf) []extent {
 func (d *Disk) extents(ctx context.Context, span int64) ([]extent, error) {
 	return cached(d.records.scratch, cacheKey{d, span}, func() ([]extent, int, error) {
 		const bytesPerExtent = 48
-		leaves := manifest.Leaves(diskNodes{d}, d.root)
-		leaves.SeekSpan(span)
-		ref, err := leaves.NextRef(ctx)
-		if errors.Is(err, io.EOF) || err == nil && ref.Span != span {
-			return nil, 0, nil
-		} else if err != nil {
-			return nil, 0, err
-		}
-		leaf, err := manifest.ReadLeaf(ctx, diskNodes{d}, d.root, ref)
-		if err != nil {
+		_, leaf, err := d.readLeaf(ctx, span)
+		if leaf == nil || err != nil {
 			return nil, 0, err
 		}
 		return extentsOf(d.root, span, leaf), bytesPerExtent * len(leaf.Entries), nil

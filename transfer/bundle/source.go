@@ -25,6 +25,7 @@ type Source struct {
 	root    manifest.Root
 	records *records // its manifest, and the frames fetched from remote
 	offsets refTable // offset of each chunk's first use in the disk
+	runEnds table    // the chunks that precede a hole or the end of a span
 
 	// Exactly one of remote and local is set, and supplies the chunks.
 	remote pull.Source
@@ -57,7 +58,7 @@ func (s *Scratch) RemoteLike(ctx context.Context, from RemoteDisk, root chunk.ID
 }
 
 func (s *Scratch) remote(ctx context.Context, from pull.Source, root chunk.ID, tree manifest.Getter) (_ *Source, err error) {
-	src := &Source{records: s.newRecords(nil), offsets: s.newRefTable(), remote: from}
+	src := &Source{records: s.newRecords(nil), offsets: s.newRefTable(), runEnds: s.newTable(), remote: from}
 	nodes := savedNodes{tree, src.records}
 	if src.root, err = manifest.Open(ctx, nodes, root); err == nil {
 		err = src.index(ctx, nodes)
@@ -70,7 +71,7 @@ func (s *Scratch) remote(ctx context.Context, from pull.Source, root chunk.ID, t
 
 // Local chunks a local disk to compute its manifest. The caller must check that Root is the one that it expects.
 func (s *Scratch) Local(ctx context.Context, disk publish.Source) (*Source, error) {
-	src := &Source{records: s.newRecords(nil), offsets: s.newRefTable(), local: disk}
+	src := &Source{records: s.newRecords(nil), offsets: s.newRefTable(), runEnds: s.newTable(), local: disk}
 	result, err := publish.Root(ctx, disk,
 		publish.Options{Pool: buffer.New(chunkingMemory), TempDir: s.dir, Nodes: src.records.putNode})
 	if err != nil {
@@ -84,9 +85,18 @@ func (s *Scratch) Local(ctx context.Context, disk publish.Source) (*Source, erro
 func (s *Source) Root() chunk.ID { return s.root.ID() }
 
 func (s *Source) index(ctx context.Context, nodes manifest.Getter) error {
-	return eachChunk(ctx, nodes, s.root, func(ref chunk.Ref, offset int64) error {
-		_, err := s.offsets.add(ref, offset)
-		return err
+	return manifest.Walk(ctx, nodes, s.root, func(span int64, leaf *manifest.Leaf) error {
+		extents := extentsOf(s.root, span, leaf)
+		for i, e := range extents {
+			_, err := s.offsets.add(e.Ref, e.offset)
+			if err == nil && (i+1 == len(extents) || extents[i+1].offset != e.end()) {
+				_, err = s.runEnds.add(e.ID, 0)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return ctx.Err()
 	})
 }
 

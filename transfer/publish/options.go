@@ -58,6 +58,9 @@ type Options struct {
 	// chunks are then read a second time, so use it only for a disk that is cheap to read. The default is 0.
 	Early int
 
+	// Listing, if set, saves reading and chunking the spans that it knows. The source must never change.
+	Listing Listing
+
 	// Nodes, if set, receives the manifest's nodes, except the leaves of spans that an earlier Run finished. It is
 	// called concurrently.
 	Nodes manifest.PutFunc

@@ -102,6 +102,12 @@ func (w *worker) span(ctx context.Context, span int64) error {
 		}
 	}
 
+	if listed, err := w.listedSpan(ctx, span); err != nil {
+		return fmt.Errorf("span %d: %w", span, err)
+	} else if listed {
+		return nil
+	}
+
 	p := w.begin(span, early)
 	var reported, unreported int64
 	remaining := w.allocated[span]

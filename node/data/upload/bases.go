@@ -25,8 +25,8 @@ type baseSearch struct {
 }
 
 // bases returns the disks whose chunks the client need not send, the likeliest first. These are the disks of the
-// versions that it names, or else those that the node chooses. The caller must be allowed to read them. A base without
-// a local replica is skipped, since bases only save bytes.
+// versions that it names. The node adds its own choice if names is nil, or if a sample comes with some names. The caller
+// must be allowed to read them. A base without a local replica is skipped, since bases only save bytes.
 func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, target string, s baseSearch) ([]*gallery.Disk, error) {
 	if names == nil {
 		return u.chooseBases(ctx, v, target, s)
@@ -53,7 +53,12 @@ func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, targ
 			}
 		}
 	}
-	return out, nil
+	if len(names) == 0 || s.sample == "" {
+		return out, nil
+	}
+	chosen, err := u.chooseBases(ctx, v, target, s)
+	chosen = slices.DeleteFunc(chosen, func(d *gallery.Disk) bool { return slices.Contains(out, d) })
+	return append(out, chosen...), err
 }
 
 // searchForStore returns the search for the bases that decide an upload's store. With one store, it needs no sample.

@@ -23,6 +23,7 @@ import (
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/internal/progress"
+	"loggia/transfer/bundle"
 	transfer "loggia/transfer/publish"
 	"loggia/transfer/pull"
 )
@@ -116,6 +117,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 	}
 
 	var seed transfer.Source
+	var seedFile *diskformat.FileMap
 	var closeSeed func()
 	if o.seed != "" {
 		older, err := openSeed(ctx, ui, b, d, o)
@@ -125,12 +127,15 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 		closeSeed = sync.OnceFunc(func() { older.Close() })
 		defer closeSeed()
 		seed = older
+		if b.App != nil || !older.Image.Unpacked { // sharing with a temporary file saves nothing
+			seedFile = diskformat.MapFile(older.Disk)
+		}
 		if d.Base == nil {
 			ui.Warn("the bundle holds the whole disk, so --seed is not used")
 		}
 	}
 
-	return b.Extract(ctx, d, seed, func(disk pull.Source) error {
+	return b.Extract(ctx, d, seed, func(disk *bundle.Disk) error {
 		if err := o.as.Prepare(ctx, ui, o.out, disk, d.Root, d.Size); err != nil {
 			return err
 		}
@@ -146,14 +151,23 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 			},
 		}
 		opts.SeedDone = closeSeed
+		if d.Base != nil && o.out != imagefile.Stdio { // with a seed, a stream would need a temporary file
+			opts.Seed = seed
+			opts.SeedFile = seedFile
+			opts.Known = disk.BaseChunks()
+		}
 		o.as.Apply(&opts, v1.Version{Published: b.Published, Encrypted: b.Encrypted}, d.Root)
 
 		p, err := download.Run(ctx, ui.Out, disk, opts)
 		bars.Close()
 		if err == nil {
 			imagefile.WarnAfterWrite(ui, o.out)
-			fmt.Fprintf(ui.Err, "%s: disk %s of %s, %s of data verified in %s\n", o.out, d.Label(), b.Name, printable.Size(p.Total),
-				time.Since(started).Round(10*time.Millisecond))
+			var shared string
+			if p.Shared > 0 {
+				shared = " (" + printable.Size(p.Shared) + " shared with the seed)"
+			}
+			fmt.Fprintf(ui.Err, "%s: disk %s of %s, %s of data verified in %s%s\n", o.out, d.Label(), b.Name, printable.Size(p.Total),
+				time.Since(started).Round(10*time.Millisecond), shared)
 		}
 		return err
 	})

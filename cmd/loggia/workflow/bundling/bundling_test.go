@@ -18,6 +18,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/signature"
+	"loggia/transfer/bundle"
 	"loggia/transfer/publish"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"
@@ -59,7 +60,7 @@ func extract(t *testing.T, label string, seed publish.Source) ([]byte, error) {
 		return nil, err
 	}
 	var out bytes.Buffer
-	err = b.Extract(t.Context(), d, seed, func(disk pull.Source) error {
+	err = b.Extract(t.Context(), d, seed, func(disk *bundle.Disk) error {
 		_, err := pull.Stream(t.Context(), disk, &out, pull.Options{Root: d.Root, TempDir: t.TempDir()})
 		return err
 	})

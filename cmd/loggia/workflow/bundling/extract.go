@@ -9,7 +9,6 @@ import (
 	"loggia/gallery"
 	"loggia/transfer/bundle"
 	"loggia/transfer/publish"
-	"loggia/transfer/pull"
 )
 
 // Find returns the disk with a label: "os" or a LUN. An empty label selects the first disk.
@@ -30,7 +29,7 @@ func (b *Bundle) Find(label string) (Disk, error) {
 
 // Extract verifies a disk that Find returned, and only then calls write with it. seed must start with the disk's base,
 // and is nil if the user named none.
-func (b *Bundle) Extract(ctx context.Context, d Disk, seed publish.Source, write func(pull.Source) error) error {
+func (b *Bundle) Extract(ctx context.Context, d Disk, seed publish.Source, write func(*bundle.Disk) error) error {
 	if err := b.openScratch(); err != nil {
 		return err
 	}

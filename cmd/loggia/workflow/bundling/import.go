@@ -10,6 +10,7 @@ import (
 
 	"loggia/agent/localimage"
 	"loggia/api/client"
+	"loggia/api/sample"
 	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/publish"
@@ -17,6 +18,8 @@ import (
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/signature"
+	"loggia/transfer/bundle"
+	"loggia/transfer/delta"
 	transfer "loggia/transfer/publish"
 )
 
@@ -59,6 +62,9 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 	}
 	if err == nil {
 		v, err = p.Publish(ctx, r)
+	}
+	if (errors.Is(err, bundle.ErrBase) || errors.Is(err, delta.ErrBase)) && ctx.Err() == nil && !errors.Is(err, bundle.ErrCorrupt) {
+		err = fmt.Errorf("%w; if the base stays unreadable, import a bundle that was created without --base", err)
 	}
 	if err != nil {
 		return v, classify(b.path, err)
@@ -189,7 +195,15 @@ func (b *Bundle) addSources(ctx context.Context, cl *client.Client, r *publish.R
 		if err != nil {
 			return err
 		}
-		r.Sources = append(r.Sources, b.source(d, rawDisk{disk}))
+		// A base that the request names needs no search, so the sample then covers only what that lacks.
+		var picker sample.Picker
+		if err := disk.EachChunk(ctx, r.Bases != nil, picker.Add); err != nil {
+			return err
+		}
+		source := b.source(d, rawDisk{disk})
+		source.Listing = disk
+		source.Sample = picker.Sample()
+		r.Sources = append(r.Sources, source)
 	}
 	return nil
 }

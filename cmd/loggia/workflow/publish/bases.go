@@ -10,9 +10,12 @@ import (
 	transfer "loggia/transfer/publish"
 )
 
-// sampleOf returns the sample of the first source, from which the node chooses bases. It is empty if the user has named
-// them, or if each read of the disk would be a request.
+// sampleOf returns the sample of the first source, from which the node chooses bases. Unless the source brings its own,
+// it is empty if the user has named them, or if each read of the disk would be a request.
 func sampleOf(ctx context.Context, named []string, sources ...Source) string {
+	if len(sources) > 0 && sources[0].Sample != nil {
+		return sources[0].Sample.String()
+	}
 	if named != nil || len(sources) == 0 {
 		return ""
 	}

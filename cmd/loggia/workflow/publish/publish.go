@@ -9,10 +9,12 @@ import (
 
 	"loggia/agent/localimage"
 	"loggia/api/client"
+	"loggia/api/sample"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/budget"
 	"loggia/internal/remedy"
+	transfer "loggia/transfer/publish"
 )
 
 // Publisher writes to one cluster.
@@ -68,6 +70,11 @@ type Source struct {
 	Path string
 	Disk localimage.Disk
 	Root string // if known, the manifest root that Disk must have
+
+	// Listing, if set, knows chunks of Disk without reading it.
+	Listing transfer.Listing
+	// Sample, if set, is sent instead of one that is read from Disk. The cluster then adds its own choice to Request.Bases.
+	Sample sample.Sample
 
 	HostCaching string      // default: None
 	Remote      *RemoteDisk // replaces Disk, only for Publish and Cure; Path is then only a label

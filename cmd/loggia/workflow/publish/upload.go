@@ -85,6 +85,7 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 	o.SHA256 = u.sha256
 	o.Early = earlySpans
 	o.Nodes = nodes.Put
+	o.Listing = u.source.Listing
 	o.Progress = tracker.Progress
 	if u.source.Remote != nil {
 		o.Early = 0 // early spans would be downloaded twice
