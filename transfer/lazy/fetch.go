@@ -105,7 +105,8 @@ func (d *Disk) trackAll(extents []extent) (results []*pending, wanted []wantedCh
 	results = make([]*pending, len(extents))
 	for i, e := range extents {
 		var isNew bool
-		if results[i], isNew = d.track(e.ID); isNew {
+		results[i], isNew = d.track(e.ID)
+		if isNew {
 			wanted = append(wanted, wantedChunk{e, results[i]})
 		}
 	}

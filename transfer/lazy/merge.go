@@ -36,7 +36,8 @@ func (d *Disk) takeQueued() []wantedChunk {
 		return nil
 	}
 	chunks, rest := []wantedChunk(d.queued[0]), d.queued[1:]
-	start, end, own := d.queued[0].start(), d.queued[0].end(), len(chunks)
+	start, end := d.queued[0].start(), d.queued[0].end()
+	own := len(chunks)
 	for before := 0; before < len(chunks); { // a read may become a neighbor through a later one
 		before = len(chunks)
 		rest = slices.DeleteFunc(rest, func(r queuedRead) bool {
@@ -44,7 +45,8 @@ func (d *Disk) takeQueued() []wantedChunk {
 			if r.start() > end+mergeGap || r.end() < start-mergeGap || to-from > maxMerged {
 				return false
 			}
-			chunks, start, end = append(chunks, r...), from, to
+			chunks = append(chunks, r...)
+			start, end = from, to
 			return true
 		})
 	}
