@@ -72,7 +72,7 @@ func ScopeOfName(galleryID, name string) (string, error) {
 		return ChannelScope(id, channel), nil
 	}
 	if _, err := ParseVersion(parts[2]); err != nil {
-		return "", invalid("scope", "%.80q must be a version number or the name of a channel", parts[2])
+		return "", invalid("version", "%.80q must be a number such as 1.2.0, or the name of a channel", parts[2])
 	}
 	return id + "/versions/" + parts[2], nil
 }

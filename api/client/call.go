@@ -46,6 +46,9 @@ type call struct {
 
 // do sends a call to the current node, and fails over to the others if that is unreachable or unavailable.
 func (c *Client) do(ctx context.Context, k call) error {
+	if run := dryRunOf(ctx, k); run != nil {
+		return run.send(ctx, c, k)
+	}
 	if k.method != get && k.header == nil {
 		k.header = map[string]string{}
 	}
@@ -180,6 +183,9 @@ func unreachable(err error) bool {
 
 // try sends a call to one node. If there is no response, sent reports whether the node may have received it.
 func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Response, sent bool, err error) {
+	if dryRunOf(ctx, k) != nil { // a call that bypasses do
+		return nil, false, fmt.Errorf("%s %s has no dry run; nothing was changed", k.method, k.path)
+	}
 	var wrote atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { wrote.Store(true) }})
 	req, err := c.request(ctx, base, k.method, k.path, k.query)

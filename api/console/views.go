@@ -307,7 +307,7 @@ func view[T any](load func(context.Context, Query) (T, error)) endpoint {
 			Page:         1,
 		}
 		if len(q.Search) > maxSearch {
-			return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "q", Message: fmt.Sprintf("must be at most %d bytes", maxSearch)}
+			return nil, &gallery.Error{Kind: gallery.ErrInvalid, Message: fmt.Sprintf("the search must be at most %d bytes", maxSearch)}
 		}
 		if text := values.Get("page"); text != "" {
 			if q.Page, err = strconv.Atoi(text); err != nil || q.Page < 1 {

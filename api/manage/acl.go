@@ -284,7 +284,8 @@ func (h *Handler) LeaveGroup(r *http.Request) error {
 // FederationService is what the routes of federated credentials need. A principal is a name or an id.
 type FederationService interface {
 	FederatedCredentials(ctx context.Context, principal string) ([]gallery.FederatedCredential, error)
-	PutFederatedCredential(ctx context.Context, principal string, c gallery.FederatedCredential) (gallery.FederatedCredential, error)
+	PutFederatedCredential(ctx context.Context, principal string, c gallery.FederatedCredential,
+		condition resource.Condition) (gallery.FederatedCredential, error)
 	DeleteFederatedCredential(ctx context.Context, principal, name string) error
 }
 
@@ -303,7 +304,7 @@ func (h *Handler) PutFederatedCredential(r *http.Request, in v1.FederatedCredent
 		Audience: in.Audience,
 		CACert:   []byte(in.CACert),
 		Keys:     in.JWKS,
-	})
+	}, onlyNew(r))
 	return toFederatedCredential(row), err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -11,7 +12,7 @@ import (
 // BandwidthService is what the routes of bandwidth limits and link costs need.
 type BandwidthService interface {
 	Limits(context.Context) ([]gallery.Limit, error)
-	PutLimit(context.Context, gallery.Limit) (gallery.Limit, error)
+	PutLimit(context.Context, gallery.Limit, resource.Condition) (gallery.Limit, error)
 	RemoveLimit(context.Context, gallery.LimitKey) error
 	Distances(context.Context) ([]gallery.Distance, error)
 	PutDistance(context.Context, gallery.Distance) (gallery.Distance, error)
@@ -28,7 +29,8 @@ func (h *Handler) PutLimit(r *http.Request, in v1.LimitRequest) (v1.Limit, error
 	if err != nil {
 		return v1.Limit{}, err
 	}
-	row, err := h.s.Cluster.PutLimit(r.Context(), gallery.Limit{Key: limitKey(in.From, in.To, in.FromNode, in.ToNode), Rate: rate})
+	limit := gallery.Limit{Key: limitKey(in.From, in.To, in.FromNode, in.ToNode), Rate: rate}
+	row, err := h.s.Cluster.PutLimit(r.Context(), limit, onlyNew(r))
 	return ShowLimit(row), err
 }
 

@@ -60,6 +60,11 @@ func condition(r *http.Request) (resource.Condition, error) {
 	return c, nil
 }
 
+// onlyNew reads If-None-Match for a resource that has no etag.
+func onlyNew(r *http.Request) resource.Condition {
+	return resource.Condition{Absent: r.Header.Get("If-None-Match") == "*"}
+}
+
 func list[T any](v []T) v1.List[T] {
 	if v == nil {
 		v = []T{}

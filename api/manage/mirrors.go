@@ -16,7 +16,7 @@ import (
 type MirrorService interface {
 	Mirrors(context.Context) ([]resource.Mirror, error)
 	Mirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
-	PutMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.Mirror, error)
+	PutMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool, c resource.Condition) (resource.Mirror, error)
 	PreviewMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.MirrorPreview, error)
 	SyncMirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
 	DeleteMirror(context.Context, gallery.ImageRef) error
@@ -35,7 +35,7 @@ func (h *Handler) GetMirror(r *http.Request) (v1.Mirror, error) {
 // PutMirror serves PUT .../{i}/mirror.
 func (h *Handler) PutMirror(r *http.Request, in v1.MirrorSettings) (v1.Mirror, error) {
 	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
-		return h.s.Mirrors.PutMirror(ctx, fromMirrorSettings(ref, in), in.RemoveKeyring)
+		return h.s.Mirrors.PutMirror(ctx, fromMirrorSettings(ref, in), in.RemoveKeyring, onlyNew(r))
 	}, toMirror)
 }
 

@@ -76,8 +76,8 @@ func parseRetention(r *http.Request, in v1.RetentionPolicy) (gallery.ImageRef, g
 	ref, err := imageRef(r)
 	period := func(field string, seconds int64) time.Duration {
 		if err == nil && (seconds < 0 || seconds > int64(gallery.MaxRetentionAge/time.Second)) {
-			err = &gallery.Error{Kind: gallery.ErrInvalid,
-				Message: fmt.Sprintf("%s: %d: must be 0, or 1 hour to 100 years", field, seconds)}
+			err = &gallery.Error{Kind: gallery.ErrInvalid, Field: field,
+				Message: fmt.Sprintf("%d: must be 0, or 1 hour to 100 years", seconds)}
 		}
 		return time.Duration(seconds) * time.Second
 	}

@@ -45,6 +45,9 @@ func Error(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) 
 	if status != http.StatusInternalServerError {
 		e.Message = MessageFor(r, e.Message, err)
 	}
+	if cause, ok := errors.AsType[*gallery.Error](err); ok {
+		e = InPlainWords(e, cause.Op)
+	}
 	LogFailure(log, r, status, err)
 	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")

@@ -3,7 +3,7 @@ package v1
 import "encoding/json"
 
 // MaxDryRunRequests limits the writes of one dry run.
-const MaxDryRunRequests = 1000
+const MaxDryRunRequests = 4000
 
 // DryRunWrite describes a write request.
 type DryRunWrite struct {

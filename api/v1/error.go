@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -23,6 +24,8 @@ type Error struct {
 	Message  string `json:"message"`
 	Resource string `json:"resource,omitempty"`
 	Target   string `json:"target,omitempty"` // JSON path of the field
+	// Detail is the message with the paths of fields, if Message has words in their place.
+	Detail string `json:"detail,omitempty"`
 	// Remedy is the flag that the end of the message advises, for a client that has another name for that setting.
 	Remedy string `json:"remedy,omitempty"`
 }
@@ -95,6 +98,7 @@ func FromError(err error) (int, Error) {
 
 // ToGallery converts an error response back to an error of the same gallery.Kind.
 func ToGallery(e Error) error {
+	e.Message = cmp.Or(e.Detail, e.Message) // callers replace the paths with their own flags or keys
 	err := &remoteError{message: e.Message,
 		err: &gallery.Error{Kind: gallery.Kind(e.Code), Resource: e.Resource, Field: e.Target, Message: e.Message}}
 	if e.Remedy != "" {

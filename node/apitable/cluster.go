@@ -170,6 +170,7 @@ func (h Handlers) regions() []Route {
 			Mode:    Write,
 			Action:  limitsType + "/write",
 			At:      authz.Root,
+			Params:  "ifNoneMatch",
 			Handler: jsonInOut(h.Manage.PutLimit),
 		},
 		{

@@ -620,6 +620,7 @@ func (h Handlers) mirrors() []Route {
 			Mode:    Write,
 			Action:  imagesType + "/mirrors/write",
 			At:      authz.Image,
+			Params:  "ifNoneMatch",
 			Handler: jsonInOut(h.Manage.PutMirror),
 		},
 		{

@@ -180,6 +180,7 @@ func (h Handlers) identity() []Route {
 			Mode:    Write,
 			Action:  principalsType + "/write",
 			At:      authz.Root,
+			Params:  "ifNoneMatch",
 			Handler: jsonInOut(h.Manage.PutFederatedCredential),
 		},
 		{

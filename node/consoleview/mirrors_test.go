@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/api/console"
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
 )
@@ -15,7 +16,7 @@ import (
 func TestWhoSeesAFailingMirror(t *testing.T) {
 	c, views, image := newViews(t)
 	m, err := c.Mirrors.PutMirror(c.Operator, gallery.Mirror{Image: image.Ref, Interval: time.Hour, Location: "north",
-		URL: "https://images.example/d.img?sig=SECRET", Checksums: "https://images.example/SUMS?sig=SECRET"}, false)
+		URL: "https://images.example/d.img?sig=SECRET", Checksums: "https://images.example/SUMS?sig=SECRET"}, false, resource.Condition{})
 	c.Must(m, err)
 	c.Apply(&command.MirrorReport{Image: image.Ref, ETag: m.ETag, Error: "no list"})
 	c.Apply(&command.ExpiryHold{Reason: gallery.HoldOperator, Detail: "test"})

@@ -20,7 +20,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 	r := s.reader(ctx)
 	words := strings.Fields(q.Search)
 	if len(words) > maxSearchWords {
-		return console.Page[console.Match]{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "q", Message: "must have at most 10 words"}
+		return console.Page[console.Match]{}, &gallery.Error{Kind: gallery.ErrInvalid, Message: "the search must have at most 10 words"}
 	}
 	if len(words) == 0 {
 		return paged([]console.Match{}, q.Page, same), nil

@@ -16,6 +16,7 @@ import (
 	"loggia/api/audit"
 	"loggia/api/azure"
 	"loggia/api/resource"
+	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/fsm/machine"
 	"loggia/gallery"
@@ -111,8 +112,8 @@ func (x *Runner) try(outer *http.Request, box *service.Sandbox, write v1.DryRunW
 	if err != nil {
 		return nil, err
 	}
-	api := x.V1
-	if azure.Owns(r.URL.EscapedPath()) {
+	api, isARM := x.V1, azure.Owns(r.URL.EscapedPath())
+	if isARM {
 		api = x.ARM
 	}
 	applied := len(box.Applied)
@@ -125,6 +126,9 @@ func (x *Runner) try(outer *http.Request, box *service.Sandbox, write v1.DryRunW
 		return nil, nil
 	case response.header.Get(resource.NoDryRunHeader) != "", json.Unmarshal(response.body.Bytes(), &body) != nil:
 		return nil, invalid("%s %.200s has no dry run; nothing was changed", r.Method, r.URL.Path)
+	}
+	if isARM {
+		body.Error = respond.InPlainWords(body.Error, "")
 	}
 	return &v1.Refusal{Status: response.status, Error: body.Error}, nil
 }

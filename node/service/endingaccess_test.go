@@ -81,9 +81,9 @@ func TestLostRegionEndsItsOperatorTokens(t *testing.T) {
 
 	kept, successor := storeToken(c, gallery.AccessToken{Name: "successor"})
 	mirror := gallery.Mirror{Image: c.AddImage().Ref, URL: "https://images.example/a.raw", Interval: time.Hour, Location: "north"}
-	c.Must(c.Mirrors.PutMirror(holder, mirror, false))
+	c.Must(c.Mirrors.PutMirror(holder, mirror, false, resource.Condition{}))
 	wantRefusal(t, remove(successor), gallery.ErrConflict, "g/i")
-	c.Must(c.Mirrors.PutMirror(successor, mirror, false))
+	c.Must(c.Mirrors.PutMirror(successor, mirror, false, resource.Condition{}))
 	c.Must(nil, remove(successor))
 	if v := c.Machine.View(); v.AccessToken(id) != nil || v.AccessToken(kept) == nil {
 		t.Errorf("the tokens after the removal are %+v", v.AccessTokens())

@@ -3,7 +3,9 @@ package service
 import (
 	"context"
 
+	"loggia/api/audit"
 	"loggia/api/manage"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -46,11 +48,21 @@ func limitKey(v *state.View, k gallery.LimitKey) (_ gallery.LimitKey, err error)
 	return k, k.Validate()
 }
 
-func (s *Cluster) PutLimit(ctx context.Context, l gallery.Limit) (_ gallery.Limit, err error) {
+func (s *Cluster) PutLimit(ctx context.Context, l gallery.Limit, c resource.Condition) (_ gallery.Limit, err error) {
 	if l.Key, err = limitKey(s.o.State.View(), l.Key); err != nil {
 		return l, err
 	}
-	return put[gallery.Limit](ctx, s.core, &command.LimitPut{Limit: l})
+	return putIf[gallery.Limit](ctx, s.core, c, &command.LimitPut{Limit: l}, func() string {
+		old := s.o.State.View().Limit(l.Key)
+		if old == nil {
+			return ""
+		}
+		rate := ""
+		if s.o.Access.Allowed(audit.Detached(ctx), "Loggia.Cluster/limits/read", gallery.RootScope, "") == nil {
+			rate = " of " + old.Rate.String()
+		}
+		return "this route already has a limit" + rate + "; edit that limit instead"
+	})
 }
 
 func (s *Cluster) RemoveLimit(ctx context.Context, k gallery.LimitKey) error {

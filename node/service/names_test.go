@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
 )
@@ -13,7 +14,7 @@ func TestNodesByName(t *testing.T) {
 	c := memservice.New(t)
 	id := string(c.Machine.View().Nodes("south")[0].ID)
 	for _, name := range []string{id, strings.ToUpper(id), id[:8], "south", "south-1", "south-1.example", "south-1.example:7443"} {
-		if limit, err := c.Cluster.PutLimit(c.Operator, gallery.Limit{Key: gallery.LimitKey{FromNode: gallery.NodeID(name)}, Rate: 10e6}); err != nil ||
+		if limit, err := c.Cluster.PutLimit(c.Operator, gallery.Limit{Key: gallery.LimitKey{FromNode: gallery.NodeID(name)}, Rate: 10e6}, resource.Condition{}); err != nil ||
 			string(limit.Key.FromNode) != id {
 			t.Errorf("%s: got %+v, %v", name, limit, err)
 		}

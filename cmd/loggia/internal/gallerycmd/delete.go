@@ -26,7 +26,7 @@ type deleteOptions struct{ recursive, dryRun bool }
 
 func (o *deleteOptions) add(cmd *cobra.Command, contents string) {
 	cmd.Flags().BoolVarP(&o.recursive, "recursive", "r", false, "also delete "+contents)
-	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "list the versions that this would delete or purge, and change nothing")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, output.DryRunHelp)
 	output.AddYesFlag(cmd)
 }
 
@@ -53,11 +53,14 @@ func DefinitionDelete(env *cli.Env, use, short string, parse func(arg string, pa
 		if !o.dryRun || o.recursive {
 			return deleteTree(env.UI, cmd, cl, removal.Plan{Gallery: n[0], Image: n[1]}, o)
 		}
+		if err := printDryRun(cmd.Context(), env.UI, cl, []client.Deletion{{Gallery: n[0], Image: n[1]}}); err != nil {
+			return err
+		}
 		deleted, err := cl.DeletedVersions(cmd.Context(), n[0], n[1])
 		if err != nil {
 			return err
 		}
-		return printPurges(env.UI, deleted.Value, "the deletion would purge these soft-deleted versions, or fail while soft delete is on")
+		return printPurges(env.UI, deleted.Value)
 	})
 	return cmd
 }
@@ -82,12 +85,19 @@ func deleteTree(ui *output.Printer, cmd *cobra.Command, cl *client.Client, plan 
 		}
 	}
 
-	output.PrintWarnings(ui.Err, plan.Warnings())
 	if o.dryRun {
-		fmt.Fprintf(ui.Err, "%s\nthis would delete %s\n", output.DryRunNotice, describePlan(plan))
+		deletions, err := plan.Deletions(ctx, cl)
+		if err == nil {
+			err = printDryRun(ctx, ui, cl, deletions)
+		}
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(ui.Err, "this would delete %s\n", describePlan(plan))
 		return ui.Print(plan, planTable(plan))
 	}
 
+	output.PrintWarnings(ui.Err, plan.Warnings())
 	if err := ui.Confirm(cmd, "Permanently delete "+describePlan(plan)+"?"); err != nil {
 		return err
 	}
@@ -106,6 +116,20 @@ func deleteTree(ui *output.Printer, cmd *cobra.Command, cl *client.Client, plan 
 
 	ui.Report("Deleted " + describePlan(plan) + ".")
 	return nil
+}
+
+// printDryRun prints what a sequence of deletions would do, or returns the error at which it would stop.
+func printDryRun(ctx context.Context, ui *output.Printer, cl *client.Client, deletions []client.Deletion) error {
+	if len(deletions) > v1.MaxDryRunRequests {
+		ui.PrintDryRun(v1.DryRun{Warnings: []string{fmt.Sprintf(
+			"a dry run checks at most %d deletions, so effects and refusals are missing here", v1.MaxDryRunRequests)}})
+		return nil
+	}
+	result, refused, err := cl.DryRunDeletions(ctx, deletions[0], deletions[1:]...)
+	if len(refused) > 0 {
+		return refused[0]
+	}
+	return ui.PrintDryRunIfAny(result, err)
 }
 
 const recursiveHint = "; use --recursive to delete everything in it"
@@ -168,22 +192,21 @@ func planTable(p removal.Plan) (t output.Table) {
 
 const purgePreviewHelp = "list the soft-deleted versions that this would purge, and change nothing"
 
-// previewGalleryPatch says what a change of a gallery would do to its soft-deleted versions.
-func previewGalleryPatch(ctx context.Context, ui *output.Printer, cl *client.Client, name string, p v1.GalleryPatch) error {
+// listUnprotected lists the soft-deleted versions that a change of a gallery would no longer protect.
+func listUnprotected(ctx context.Context, ui *output.Printer, cl *client.Client, name string, p v1.GalleryPatch) error {
 	g, err := cl.Gallery(ctx, name)
 	if err != nil {
 		return err
 	}
 	if g.SoftDelete == nil || !*g.SoftDelete || p.SoftDelete == nil || *p.SoftDelete {
-		return printPurges(ui, nil, "")
+		return printPurges(ui, nil)
 	}
-	fmt.Fprintln(ui.Err, "soft delete would be turned off, which needs the purge right: deleted versions would no longer be kept")
 	group, _, _ := strings.Cut(g.ID, "/providers/")
 	deleted, err := softDeletedIn(ctx, cl, group, g.ID)
 	if err != nil {
 		return err
 	}
-	return printPurges(ui, deleted, "deleting their definition or resource group would then purge these soft-deleted versions")
+	return printPurges(ui, deleted)
 }
 
 // softDeletedIn lists the soft-deleted versions below a scope in a resource group. Both are ARM ids.
@@ -229,11 +252,7 @@ func softDeletedIn(ctx context.Context, cl *client.Client, group, scope string) 
 	return all, nil
 }
 
-func printPurges(ui *output.Printer, deleted []v1.DeletedVersion, effect string) error {
-	if len(deleted) == 0 {
-		effect = "no soft-deleted version is affected"
-	}
-	fmt.Fprintf(ui.Err, "%s\n%s\n", output.DryRunNotice, effect)
+func printPurges(ui *output.Printer, deleted []v1.DeletedVersion) error {
 	var t output.Table
 	for _, d := range deleted {
 		t.Head = []string{"VERSION", "DELETED", "RESTORABLE UNTIL"}

@@ -2,6 +2,7 @@
 package gallerycmd
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -105,7 +106,7 @@ func galleryUpdate(env *cli.Env) *cobra.Command {
 	var u UpdateFlags
 	u.add(cmd)
 	addSoftDeleteFlags(cmd)
-	cmd.Flags().BoolVar(&u.dryRun, "dry-run", false, "list the soft-deleted versions that would lose their protection, and change nothing")
+	cmd.Flags().BoolVar(&u.dryRun, "dry-run", false, output.DryRunHelp)
 	maxStale := cmd.Flags().Duration("max-stale", 0, "refuse reads in a region that has had no leader for this long; 0 for no limit")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return patchGallery(env.UI, cmd, cl, args[0], u, *maxStale)
@@ -128,20 +129,24 @@ func patchGallery(ui *output.Printer, cmd *cobra.Command, cl *client.Client, nam
 		p.MaxStale = &seconds
 	}
 
-	if u.dryRun {
-		return previewGalleryPatch(cmd.Context(), ui, cl, name, p)
-	}
-
 	var g v1.Gallery
-	err = edit.Write(u.ifMatch, func() (map[string]string, string, error) {
-		current, err := cl.Gallery(cmd.Context(), name)
-		return current.Tags, current.ETag, err
-	}, func(tags *map[string]string, ifMatch string) (err error) {
-		p.Tags = tags
-		g, err = cl.PatchGallery(cmd.Context(), name, p, client.Precondition{IfMatch: ifMatch})
-		return err
-	})
-	if err != nil {
+	write := func(ctx context.Context) error {
+		return edit.Write(u.ifMatch, func() (map[string]string, string, error) {
+			current, err := cl.Gallery(ctx, name)
+			return current.Tags, current.ETag, err
+		}, func(tags *map[string]string, ifMatch string) (err error) {
+			p.Tags = tags
+			g, err = cl.PatchGallery(ctx, name, p, client.Precondition{IfMatch: ifMatch})
+			return err
+		})
+	}
+	if u.dryRun {
+		if err := ui.PrintDryRunIfAny(client.DryRun(cmd.Context(), write)); err != nil {
+			return err
+		}
+		return listUnprotected(cmd.Context(), ui, cl, name, p)
+	}
+	if err := write(cmd.Context()); err != nil {
 		return err
 	}
 	return ui.Print(g, describe.GalleryDetails(g))

@@ -152,7 +152,12 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return printPurges(env.UI, deleted, "the deletion would purge these soft-deleted versions, or fail while soft delete is on")
+			effect := "the deletion would purge these soft-deleted versions, or fail while soft delete is on"
+			if len(deleted) == 0 {
+				effect = "no soft-deleted version is affected"
+			}
+			env.UI.PrintDryRun(v1.DryRun{Effects: []string{effect}})
+			return printPurges(env.UI, deleted)
 		}
 
 		question := "Permanently delete resource group " + args[0]

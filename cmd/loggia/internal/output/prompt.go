@@ -24,7 +24,8 @@ func AddYesFlag(cmd *cobra.Command) {
 // allocate a terminal at which nobody types.
 func (p *Printer) Prompts(cmd *cobra.Command) bool {
 	yes, _ := cmd.Flags().GetBool("yes")
-	return !yes && param.Getenv("LOGGIA_NO_PROMPT", "") == "" && param.Getenv("CI", "") == "" &&
+	dryRun, _ := cmd.Flags().GetBool("dry-run")
+	return !yes && !dryRun && param.Getenv("LOGGIA_NO_PROMPT", "") == "" && param.Getenv("CI", "") == "" &&
 		terminal.IsTerminal(cmd.InOrStdin())
 }
 

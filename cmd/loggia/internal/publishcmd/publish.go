@@ -204,7 +204,8 @@ func encryptionSetFlag(conn *connection.Settings, cmd *cobra.Command, cl *client
 const DryRunHelp = "show the bytes and time for each region under the current bandwidth limits, and change nothing"
 
 // DryRunUpdate prints the transfers that a change of a version would cause.
-func DryRunUpdate(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, patch v1.VersionPatch) error {
+func DryRunUpdate(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, patch v1.VersionPatch,
+	write func(context.Context) error) error {
 	v, err := cl.Version(ctx, n[0], n[1], n[2], "")
 	if err != nil {
 		return err
@@ -213,16 +214,27 @@ func DryRunUpdate(ctx context.Context, ui *output.Printer, cl *client.Client, n 
 	if err != nil {
 		return err
 	}
-	removed := func(r v1.RegionEstimate) bool { return r.Replicas == 0 }
-	if !patch.AllowRemoval && !v.AllowDeletionOfReplicas && slices.ContainsFunc(estimate.Regions, removed) {
-		fmt.Fprintln(ui.Err, "warning: removing a region with completed replicas needs --allow-removal")
+	result, err := client.DryRun(ctx, write)
+	described := err == nil
+	if errors.Is(err, gallery.ErrConflict) || errors.Is(err, gallery.ErrNotAllowed) { // as under a lock; the estimate still holds
+		result.Warnings, err = []string{"the update would be refused: " + err.Error()}, nil
 	}
-	return printEstimate(ui, estimate)
+	if err := ui.PrintDryRunIfAny(result, err); err != nil {
+		return err
+	}
+	output.PrintWarnings(ui.Err, slices.DeleteFunc(slices.Clone(estimate.Warnings), func(w v1.Warning) bool {
+		return described && w.Code != v1.WarningNoSpace // the dry run has the others
+	}))
+	return printEstimateTable(ui, estimate)
 }
 
 func printEstimate(ui *output.Printer, estimate v1.Estimate) error {
 	fmt.Fprintln(ui.Err, output.DryRunNotice)
 	output.PrintWarnings(ui.Err, estimate.Warnings)
+	return printEstimateTable(ui, estimate)
+}
+
+func printEstimateTable(ui *output.Printer, estimate v1.Estimate) error {
 	t := output.Table{Head: []string{"REGION", "REPLICAS", "TO SEND", "TIME"}}
 	for _, r := range estimate.Regions {
 		bytes := printable.Size(r.Bytes)

@@ -28,6 +28,7 @@ func applyConventions(ui *output.Printer, cmd *cobra.Command) {
 		addSynonyms(sub)
 		sub.Flags().VisitAll(markRequired)
 		acceptAnyCase(sub)
+		addDryRun(ui, sub)
 		addConfirmation(ui, sub)
 		applyConventions(ui, sub)
 	}

@@ -34,7 +34,7 @@ the others still are, and the command fails.`,
 		Example: "  loggia version delete prod/debian/1.0.1 1.0.2 1.0.3",
 	}
 
-	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
+	dryRun := cmd.Flags().Bool("dry-run", false, output.DryRunHelp)
 	ifMatch := cmd.Flags().String("if-match", "", "fail with exit code 5 unless the version has this etag")
 	output.AddYesFlag(cmd)
 
@@ -47,7 +47,11 @@ the others still are, and the command fails.`,
 		case len(names) > 1 && *ifMatch != "":
 			return clierr.Usagef("--if-match: an etag belongs to one version, and %d are named", len(names))
 		case *dryRun:
-			return dryRunRemoval(env.UI, cmd, cl, names)
+			result, refused, err := dryRunDeletions(ctx, cl, names, *ifMatch)
+			if err != nil {
+				return err
+			}
+			return printRemoval(env.UI, result, refused...)
 		}
 
 		restorable := make([]bool, len(names))
@@ -65,7 +69,7 @@ the others still are, and the command fails.`,
 
 		warned := len(permanent) > 0 && env.UI.Prompts(cmd)
 		if warned {
-			output.PrintWarnings(env.UI.Err, deletionWarnings(ctx, cl, names))
+			env.UI.WarnAll(deletionWarnings(ctx, cl, names))
 			what := "version " + permanent[0]
 			if len(permanent) > 1 {
 				what = fmt.Sprintf("%d versions (%s)", len(permanent), printable.Abridge(permanent, 10))
@@ -77,7 +81,7 @@ the others still are, and the command fails.`,
 
 		var failures []error
 		for i, n := range names {
-			var impact []v1.Warning
+			var impact []string
 			if !warned {
 				impact = deletionWarnings(ctx, cl, names[i:i+1])
 			}
@@ -89,7 +93,7 @@ the others still are, and the command fails.`,
 				continue
 			}
 
-			output.PrintWarnings(env.UI.Err, impact)
+			env.UI.WarnAll(impact)
 			if name := strings.Join(n, "/"); restorable[i] {
 				env.UI.Report(fmt.Sprintf("Soft-deleted version %s. To undo this: loggia version restore %[1]s", name))
 			} else {
@@ -155,29 +159,34 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 	reason := cmd.Flags().String("reason", "",
 		fmt.Sprintf("what readers are told; one line of at most %d bytes", gallery.MaxRevocationReason))
 	undo := cmd.Flags().Bool("undo", false, "make the version readable again")
-	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
+	dryRun := cmd.Flags().Bool("dry-run", false, output.DryRunHelp)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		var v v1.Version
 		n, err := param.SplitName(args[0], 3)
 		switch {
 		case err != nil:
 			return err
-		case *undo && (cmd.Flags().Changed("reason") || *dryRun):
-			return clierr.Usagef("--undo excludes --reason and --dry-run")
-		case *dryRun:
-			channels, _ := cl.Channels(cmd.Context(), n[0], n[1]) // the caller's rights may end at the version
-			if rolling := rollingOut(channels.Value, n[2]); rolling != "" {
-				env.UI.Warnf("this would abort the rollout on %s", rolling)
-			}
-			return printRemovalImpact(env.UI, cmd, cl, [][]string{n})
-		case *undo:
-			v, err = cl.UndoRevocation(cmd.Context(), n[0], n[1], n[2])
-		default:
-			if err = gallery.CheckRevocationReason(*reason); err == nil {
-				v, err = cl.RevokeVersion(cmd.Context(), n[0], n[1], n[2], *reason)
-			}
+		case *undo && cmd.Flags().Changed("reason"):
+			return clierr.Usagef("--undo excludes --reason")
+		case *dryRun && !cmd.Flags().Changed("reason"):
+			*reason = "REASON"
 		}
-		if err != nil {
+		write := func(ctx context.Context) (err error) {
+			if *undo {
+				v, err = cl.UndoRevocation(ctx, n[0], n[1], n[2])
+			} else if err = gallery.CheckRevocationReason(*reason); err == nil {
+				v, err = cl.RevokeVersion(ctx, n[0], n[1], n[2], *reason)
+			}
+			return err
+		}
+		if *dryRun {
+			result, err := client.DryRun(cmd.Context(), write)
+			if err != nil {
+				return err
+			}
+			return printRemoval(env.UI, result)
+		}
+		if err := write(cmd.Context()); err != nil {
 			return err
 		}
 		output.PrintWarnings(env.UI.Err, slices.Concat(v.Warnings, removal.HolderWarnings(args[0], v.Hosts)))

@@ -1,6 +1,7 @@
 package versioncmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -120,8 +121,15 @@ Name an application as GALLERY/@APP.`,
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(env.UI.Err, output.DryRunNotice)
-		retention, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], edit(current.Policy))
+		policy := edit(current.Policy)
+		err = env.UI.PrintDryRunIfAny(client.DryRun(cmd.Context(), func(ctx context.Context) error {
+			_, err := cl.PutRetentionIf(ctx, n[0], n[1], policy, client.Precondition{})
+			return err
+		}))
+		if err != nil {
+			return err
+		}
+		retention, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], policy)
 		return printRetention(env.UI, retention, err)
 	})
 	return cmd

@@ -1,6 +1,7 @@
 package versioncmd
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -102,7 +103,20 @@ VERSION may be latest or another channel, which is resolved once.`,
 		if *deadline != 0 {
 			request.Deadline = deadline.String()
 		}
-		return cl.StartRollout(cmd.Context(), n[0], n[1], n[2], request, *precondition)
+		r, err = cl.StartRollout(cmd.Context(), n[0], n[1], n[2], request, *precondition)
+		if err != nil || !request.DryRun {
+			return r, err
+		}
+		result, err := client.DryRun(cmd.Context(), func(ctx context.Context) error {
+			start := request
+			start.DryRun = false
+			_, err := cl.StartRollout(ctx, n[0], n[1], n[2], start, *precondition)
+			return err
+		})
+		if err != nil {
+			result.Warnings = r.Warnings
+		}
+		return r, env.UI.PrintDryRunIfAny(result, err)
 	})
 }
 
@@ -191,11 +205,8 @@ func rolloutList(env *cli.Env) *cobra.Command {
 }
 
 func printRollout(ui *output.Printer, r v1.WaveRollout) error {
-	if r.State == v1.RolloutPlanned {
-		fmt.Fprintln(ui.Err, output.DryRunNotice)
-	}
-	for _, warning := range r.Warnings {
-		ui.Warn(warning)
+	if r.State != v1.RolloutPlanned { // a dry run has printed them
+		ui.WarnAll(r.Warnings)
 	}
 
 	var t output.Table

@@ -2,6 +2,7 @@
 package versioncmd
 
 import (
+	"context"
 	"errors"
 	"strings"
 
@@ -111,19 +112,22 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 			return err
 		}
 
+		var v v1.Version
+		write := func(ctx context.Context) error {
+			return edit.Write(ifMatch, func() (map[string]string, string, error) {
+				current, err := cl.Version(ctx, n[0], n[1], n[2], "")
+				return current.Tags, current.ETag, err
+			}, func(tags *map[string]string, ifMatch string) (err error) {
+				p.Tags = tags
+				v, err = cl.PatchVersion(ctx, n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
+				return err
+			})
+		}
 		if *dryRun {
-			return publishcmd.DryRunUpdate(cmd.Context(), env.UI, cl, n, p)
+			return publishcmd.DryRunUpdate(cmd.Context(), env.UI, cl, n, p, func(ctx context.Context) error { return explainRemoval(write(ctx)) })
 		}
 
-		var v v1.Version
-		err = edit.Write(ifMatch, func() (map[string]string, string, error) {
-			current, err := cl.Version(cmd.Context(), n[0], n[1], n[2], "")
-			return current.Tags, current.ETag, err
-		}, func(tags *map[string]string, ifMatch string) (err error) {
-			p.Tags = tags
-			v, err = cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
-			return err
-		})
+		err = write(cmd.Context())
 		if err == nil && p.ExcludeFromLatest != nil {
 			v, err = alignRegionalFlags(cmd.Context(), cl, v)
 		}

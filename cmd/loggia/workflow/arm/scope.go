@@ -85,19 +85,10 @@ func (s *Scope) IDOfName(ctx context.Context, cl *client.Client, name string) (s
 		id, err = s.GroupID(ctx, cl)
 		id += "/providers/Microsoft.Compute/galleries/" + parts[0]
 	}
-	if len(parts) > 1 {
-		id += strings.Replace("/images/"+parts[1], "/images/@", "/applications/", 1)
+	if err != nil {
+		return "", err
 	}
-	if len(parts) > 2 {
-		if channel, invalid := gallery.ParseChannelName(parts[2]); invalid == nil {
-			return gallery.ChannelScope(id, channel), err
-		}
-		id += "/versions/" + parts[2]
-		if _, invalid := gallery.ParseVersion(parts[2]); invalid != nil {
-			return "", invalid
-		}
-	}
-	return id, err
+	return gallery.ScopeOfName(id, strings.Join(parts, "/"))
 }
 
 // ShortResource abbreviates an ARM id for a table.

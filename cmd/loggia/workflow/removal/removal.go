@@ -139,6 +139,30 @@ func (p Plan) Run(ctx context.Context, cl *client.Client) error {
 	return err
 }
 
+// Deletions lists the requests of Run in their order, for a dry run. A channel is among them if it has a version or a
+// rollout, since it is then in the way.
+func (p Plan) Deletions(ctx context.Context, cl *client.Client) (all []client.Deletion, _ error) {
+	for _, d := range p.Definitions {
+		channels, err := cl.Channels(ctx, p.Gallery, d.Name)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range channels.Value {
+			inUse := func(r v1.ChannelRegion) bool { return r.Version != "" || r.Pending != "" }
+			if c.Rollout != nil || slices.ContainsFunc(c.Regions, inUse) {
+				all = append(all, client.Deletion{Gallery: p.Gallery, Image: d.Name, Channel: c.Name})
+			}
+		}
+		for _, v := range d.Versions {
+			all = append(all, client.Deletion{Gallery: p.Gallery, Image: d.Name, Version: v.Name})
+		}
+		if p.Image == "" {
+			all = append(all, client.Deletion{Gallery: p.Gallery, Image: d.Name})
+		}
+	}
+	return append(all, client.Deletion{Gallery: p.Gallery, Image: p.Image}), nil
+}
+
 // DeleteEmpty deletes only the gallery or definition itself.
 func (p Plan) DeleteEmpty(ctx context.Context, cl *client.Client) error {
 	if p.Image == "" {
