@@ -13,7 +13,7 @@ var (
 	// internalField matches the names of fields that a person who fills in a form does not know.
 	internalField = regexp.MustCompile(`^(properties(\.\w+(\[\d+\])?)+|[a-z][A-Za-z]*Seconds)$`)
 	listIndex     = regexp.MustCompile(`\[(\d+)\]`)
-	wordStart     = regexp.MustCompile(`([a-z])([A-Z][a-z])`)
+	wordStart     = regexp.MustCompile(`([a-z])([A-Z])|([A-Z])([A-Z][a-z])`)
 	commandKind   = regexp.MustCompile(`^[a-zA-Z]+(\.[a-zA-Z]+)+$`)
 )
 
@@ -50,7 +50,11 @@ func fieldInWords(path string) string {
 	segments := strings.Split(strings.TrimSuffix(path, "Seconds"), ".")
 	var words []string
 	for i := len(segments) - 1; i >= 0; i-- {
-		name := strings.ToLower(wordStart.ReplaceAllString(listIndex.ReplaceAllString(segments[i], ""), "$1 $2"))
+		name := listIndex.ReplaceAllString(segments[i], "")
+		for wordStart.MatchString(name) { // the matches can overlap, as in hyperVGeneration
+			name = wordStart.ReplaceAllString(name, "$1$3 $2$4")
+		}
+		name = strings.ToLower(name)
 		if index := listIndex.FindStringSubmatch(segments[i]); index != nil {
 			n, _ := strconv.Atoi(index[1]) // digits
 			words = append(words, fmt.Sprintf("entry %d of the %s", n+1, name))

@@ -65,7 +65,8 @@ func (r *report) sharing(old gallery.Sharing, g *gallery.Gallery) {
 	}
 	switch {
 	case now.Public && !old.Public:
-		r.effect("Gallery %s will be public: every principal of every tenant can download its images and read the publisher's details.", g.Ref)
+		r.effect("Gallery %s will be public: every principal of every tenant can download its images and read the publisher's details.",
+			g.Ref)
 	case now.Community != old.Community && now.Mode == gallery.SharingCommunity:
 		r.effect("The publisher's details of gallery %s will be replaced.", g.Ref)
 	case now.Private() && !old.Private():

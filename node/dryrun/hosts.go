@@ -49,7 +49,8 @@ func (r *report) host(old, now *gallery.Host) {
 		r.effect("The agent of host %s will retry its failed updates now.", name)
 	}
 	for _, pin := range now.Pins {
-		if before := old.Pin(pin.Version.ImageRef); before == nil || before.Version != pin.Version || !slices.Equal(before.Selectors, pin.Selectors) {
+		before := old.Pin(pin.Version.ImageRef)
+		if before == nil || before.Version != pin.Version || !slices.Equal(before.Selectors, pin.Selectors) {
 			r.effect("Host %s will be pinned to %s, and ignores moves and rollouts of %s.", name, pin.Version, join(pin.Selectors))
 		}
 	}

@@ -14,7 +14,10 @@ import (
 	"loggia/internal/printable"
 )
 
-const tokensType = "Loggia.Identity/tokens"
+const (
+	tokensType     = "Loggia.Identity/tokens"
+	readPrincipals = "Loggia.Identity/principals/read"
+)
 
 var principalNouns = map[gallery.PrincipalKind]string{
 	gallery.KindUser: "user", gallery.KindGroup: "group", gallery.KindServicePrincipal: "service principal",
@@ -35,7 +38,8 @@ func (r *report) principal(old, now *gallery.Principal) {
 	switch {
 	case old == nil:
 		r.effect("%s will be created in %s, without roles.", capitalized(name), r.recipients(nil, []gallery.TenantID{now.Tenant})[0])
-		if slices.ContainsFunc(r.Before.Principals(now.Tenant), func(p *gallery.Principal) bool { return strings.EqualFold(p.Name, now.Name) }) {
+		namesake := func(p *gallery.Principal) bool { return strings.EqualFold(p.Name, now.Name) }
+		if r.may(gallery.RootScope, readPrincipals) && slices.ContainsFunc(r.Before.Principals(now.Tenant), namesake) {
 			r.warn("Another principal has the name %q, so commands will need an id for either", now.Name)
 		}
 		return
@@ -55,7 +59,7 @@ func (r *report) principal(old, now *gallery.Principal) {
 		r.effect("%s will join %s, and get its roles.", capitalized(name), r.principalName(group))
 	}
 	for _, group := range missingFrom(now.Groups, old.Groups) {
-		if r.After.Principal(group) == nil && !r.may(gallery.RootScope, "Loggia.Identity/principals/read") {
+		if r.After.Principal(group) == nil && !r.may(gallery.RootScope, readPrincipals) {
 			r.hidden["membership"]++
 			continue
 		}

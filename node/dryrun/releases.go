@@ -37,9 +37,11 @@ func (r *report) channel(old, now *gallery.Channel) {
 	s := settings{r, "channel " + now.String()}
 	s.text("required channel", string(old.RequiredChannel), string(now.RequiredChannel))
 	if old.RequiredKey != now.RequiredKey {
-		r.effect("Channel %s will %s.", now, choose(now.RequiredKey == "", "no longer require a signature", "take only versions that the key has signed"))
+		r.effect("Channel %s will %s.", now,
+			choose(now.RequiredKey == "", "no longer require a signature", "take only versions that the key has signed"))
 	}
-	if set := submitted[*command.ChannelSet](r); set != nil && set.Version != nil {
+	if set := submitted[*command.ChannelSet](r); set != nil && set.Version != nil &&
+		r.may(r.versionScope(gallery.VersionRef{ImageRef: set.Image, Version: *set.Version}), readVersions(set.Image)) {
 		if text := hostview.New(r.Before).Holders(set.Image, set.Version).Warning; text != "" {
 			r.warn("%s", text)
 		}
@@ -225,6 +227,9 @@ func (r *report) rollout(old, now *gallery.Rollout) {
 		if now != nil && now.ID == old.ID {
 			r.effect("The hosts that it has reached will return to the channel's version.")
 		}
+		if now != nil && now.Cause == gallery.RolloutByRollback {
+			r.effect("The rollback does nothing else: the channel itself will not move.")
+		}
 	}
 	if now == nil || now.State == gallery.RolloutAborted {
 		return
@@ -243,9 +248,9 @@ func (r *report) rollout(old, now *gallery.Rollout) {
 	default:
 		started = len(old.Waves)
 		if old.State != now.State && now.State == gallery.RolloutRunning {
-			r.effect("The %s will continue, and stop if more than %s.", name, failures(now.Plan.MaxFailed))
+			r.effect("The %s will continue, and stop if %s.", name, failures(now.Plan.MaxFailed))
 		} else if old.Plan.MaxFailed != now.Plan.MaxFailed {
-			r.effect("The %s will stop if more than %s.", name, failures(now.Plan.MaxFailed))
+			r.effect("The %s will stop if %s.", name, failures(now.Plan.MaxFailed))
 		}
 		if len(now.Waves) == started && now.Active() {
 			return
@@ -258,10 +263,13 @@ func (r *report) rollout(old, now *gallery.Rollout) {
 	r.waves(now, started)
 }
 
-func failures(n int) string { return printable.Count(n, "host") + choose(n == 1, " fails", " fail") }
+// failures says when a rollout with a limit of failed hosts stops.
+func failures(limit int) string {
+	return choose(limit == 0, "a host fails", "more than "+printable.Count(limit, "host")+choose(limit == 1, " fails", " fail"))
+}
 
 func (r *report) plan(row *gallery.Rollout) {
-	r.effect("It will %s if more than %s.", choose(row.Plan.AbortOnFailure, "abort", "halt"), failures(row.Plan.MaxFailed))
+	r.effect("It will %s if %s.", choose(row.Plan.AbortOnFailure, "abort", "halt"), failures(row.Plan.MaxFailed))
 	if row.Plan.Soak > 0 {
 		r.effect("Each wave will run the version for %s before the next step.", period(row.Plan.Soak))
 	}
@@ -277,8 +285,16 @@ func (r *report) waves(row *gallery.Rollout, from int) {
 	described := hostview.New(r.After).DescribeRollout(row)
 	for i, w := range described.Waves[from:] {
 		wave := fmt.Sprintf("Wave %d (%s)", from+i+1, w.Selects)
-		if w.Hosts == 0 {
+		switch {
+		case w.Hosts > 0:
+		case w.State == v1.WaveSkipped:
 			r.effect("%s has no hosts, and will be skipped.", wave)
+			continue
+		case w.State == v1.WavePending:
+			r.effect("%s has no hosts at present.", wave)
+			continue
+		default:
+			r.effect("%s has no hosts, so the rollout will wait for one.", wave)
 			continue
 		}
 		hosts := printable.Count(w.Hosts, "host")

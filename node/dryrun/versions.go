@@ -27,6 +27,9 @@ func (r *report) version(old, now *gallery.ImageVersion) {
 	case old == nil && r.Before.DeletedVersion(now.Ref) != nil:
 		r.effect("Version %s will be restored in %s.", now.Ref, placement(now))
 	case old == nil, !old.Created.Equal(now.Created):
+		if old != nil {
+			r.effect("The failed import of %s will be discarded.", old.Ref)
+		}
 		r.newVersion(now)
 		old = nil
 	default:

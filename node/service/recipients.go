@@ -37,7 +37,8 @@ func (s *Sharing) ResolveRecipients(ctx context.Context, u gallery.SharingUpdate
 	return u, nil
 }
 
-func (s *Sharing) findRecipient(ctx context.Context, v *state.View, wanted v1.Recipient, op gallery.SharingOperation) (v1.Recipient, error) {
+func (s *Sharing) findRecipient(ctx context.Context, v *state.View, wanted v1.Recipient,
+	op gallery.SharingOperation) (v1.Recipient, error) {
 	text := strings.ToLower(wanted.ID)
 	var matches []v1.Recipient
 	for _, sub := range v.Subscriptions("") {

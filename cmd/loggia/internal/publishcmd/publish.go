@@ -3,6 +3,7 @@ package publishcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"

@@ -77,24 +77,28 @@ func Share(env *cli.Env) *cobra.Command {
 func shareRecipients(env *cli.Env, operation gallery.SharingOperation, short string) *cobra.Command {
 	verb := strings.ToLower(string(operation))
 	cmd := &cobra.Command{
-		Use:     verb + " GALLERY",
+		Use:     verb + " GALLERY [RECIPIENT...]",
 		Short:   short,
-		Args:    cobra.ExactArgs(1),
-		Example: "  loggia share " + verb + ` prod --subscription-ids teamb,"$SUBSCRIPTION_ID"`,
+		Long:    "A recipient is the name or id of a subscription or a tenant. If a name is both, use one of the flags.",
+		Args:    cobra.MinimumNArgs(1),
+		Example: "  loggia share " + verb + ` prod teamb "$SUBSCRIPTION_ID"`,
 	}
 	subscriptions := cmd.Flags().StringSlice("subscription-ids", nil,
 		"the consumers' subscriptions, by id or, in your tenant, by name (at most 30 per gallery)")
 	tenants := cmd.Flags().StringSlice("tenant-ids", nil,
 		"the consumers' tenants, by id or, if you can list them, by name (at most 5 per gallery)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		if len(*subscriptions)+len(*tenants) == 0 {
-			return clierr.Usagef("give --subscription-ids or --tenant-ids")
+		if len(*subscriptions)+len(*tenants)+len(args[1:]) == 0 {
+			return clierr.Usagef("name a recipient, or give --subscription-ids or --tenant-ids")
 		}
 		if err := resolveRecipients(cmd.Context(), env.Conn, cl, *subscriptions, *tenants); err != nil {
 			return err
 		}
-		return updateSharing(cmd.Context(), env, cl, args[0], sharingUpdate{Operation: operation,
-			Groups: []sharingGroup{{"Subscriptions", *subscriptions}, {"AADTenants", *tenants}}})
+		groups := []sharingGroup{{"Subscriptions", *subscriptions}, {"AADTenants", *tenants}}
+		if len(args) > 1 {
+			groups = append(groups, sharingGroup{IDs: args[1:]}) // the cluster finds their type
+		}
+		return updateSharing(cmd.Context(), env, cl, args[0], sharingUpdate{Operation: operation, Groups: groups})
 	})
 	return cmd
 }

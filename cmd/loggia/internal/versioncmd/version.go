@@ -124,7 +124,8 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 			})
 		}
 		if *dryRun {
-			return publishcmd.DryRunUpdate(cmd.Context(), env.UI, cl, n, p, func(ctx context.Context) error { return explainRemoval(write(ctx)) })
+			return publishcmd.DryRunUpdate(cmd.Context(), env.UI, cl, n, p,
+				func(ctx context.Context) error { return explainRemoval(write(ctx)) })
 		}
 
 		err = write(cmd.Context())
