@@ -184,11 +184,12 @@ func (v *View) LocateAll(ids []chunk.ID, found func(i int, loc index.Location, a
 	if len(v.refs) == 0 {
 		return nil
 	}
+	find := withLookahead(v.find, ids, v.list.Prefetch)
 	if v.fallback == nil {
-		return v.find.LocateAll(ids, found)
+		return find.LocateAll(ids, found)
 	}
 	present := make([]bool, len(ids))
-	if err := v.find.LocateAll(ids, func(i int, loc index.Location, at index.Position) error {
+	if err := find.LocateAll(ids, func(i int, loc index.Location, at index.Position) error {
 		present[i] = true
 		return found(i, loc, at)
 	}); err != nil {

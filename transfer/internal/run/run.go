@@ -135,10 +135,7 @@ func (r *Run) Lookup(id chunk.ID, numbers []int) ([]int, error) {
 	if absent, err := r.excludes(low); absent || err != nil {
 		return numbers, err
 	}
-	at, exact := slices.BinarySearch(r.firsts, low)
-	if !exact && at > 0 {
-		at--
-	}
+	at := r.blockOf(low)
 	buf := blocks.Get().(*[blockSize]byte)
 	defer blocks.Put(buf)
 	for ; at < len(r.firsts) && r.firsts[at] <= high; at++ {
@@ -155,6 +152,24 @@ func (r *Run) Lookup(id chunk.ID, numbers []int) ([]int, error) {
 		}
 	}
 	return numbers, nil
+}
+
+// blockOf returns the number of the first block that may have an entry.
+func (r *Run) blockOf(e Entry) int {
+	at, exact := slices.BinarySearch(r.firsts, e)
+	if !exact && at > 0 {
+		at--
+	}
+	return at
+}
+
+// Blocks returns the offsets and the length of the blocks with which lookups of ids begin.
+func (r *Run) Blocks(ids []chunk.ID) (offsets []int64, length int64) {
+	offsets = make([]int64, len(ids))
+	for i, id := range ids {
+		offsets[i] = int64(r.blockOf(EntryOf(id, 0))) * blockSize
+	}
+	return offsets, blockSize
 }
 
 // readBlock returns the verified entries of a block, in buf.
