@@ -81,7 +81,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
   });
 
   step('a feed’s snippets are copied with the secret, which is not shown', async () => {
-    const { secret } = await cluster.api('GET', '/feeds/golden');
+    const { secret, simplestreamsUrl } = await cluster.api('GET', '/feeds/golden');
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     const copySnippet = async () => {
       await page.getByRole('button', { name: /^Cop/ }).first().click();
@@ -94,7 +94,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
       await follow(platform);
       await page.locator('[aria-current]', { hasText: platform }).waitFor();
       const snippet = await copySnippet();
-      assert.ok(snippet.includes(secret), platform);
+      assert.ok(snippet.includes(platform === 'Incus' ? simplestreamsUrl : secret), platform);
       await cluster.sh(`sh -n <<'SNIPPET'\n${snippet}\nSNIPPET`);
     }
     assert.ok(!(await page.locator('body').innerText()).includes(secret));
