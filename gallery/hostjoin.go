@@ -2,6 +2,7 @@ package gallery
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"loggia/internal/digest"
@@ -56,4 +57,15 @@ func (t *HostJoinToken) Validate() error {
 	f.unless(t.Uses >= 1 && t.Uses <= MaxHostJoinUses, "uses", "must be 1 to %d", MaxHostJoinUses)
 	f.unless(!t.Expires.IsZero(), "expires", "required")
 	return cmp.Or(f.err(), t.Host("any", HostID(t.ID), HostCredential{t.ID, t.Hash}).Validate())
+}
+
+// FollowsOfScope returns what a host follows to get one channel of every image in its scope. The default channel is stable.
+func FollowsOfScope(scope []string, channel string) (follows []string) {
+	for _, entry := range scope {
+		if !strings.Contains(entry, "/") {
+			entry += "/*"
+		}
+		follows = append(follows, entry+"/"+cmp.Or(channel, "stable"))
+	}
+	return follows
 }

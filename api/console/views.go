@@ -30,6 +30,7 @@ type Views interface {
 	Galleries(context.Context, Query) (GalleryPage, error)
 	Images(context.Context, Query) (Page[Image], error)
 	Versions(context.Context, Query) (VersionPage, error)
+	VersionNumbers(context.Context, Query) (VersionNumbers, error)
 	SharedVersions(context.Context, Query) (Page[SharedVersion], error)
 	Releases(context.Context, Query) (Page[ReleasedImage], error)
 	Search(context.Context, Query) (Page[Match], error)
@@ -84,6 +85,12 @@ type VersionPage struct {
 	LastRollouts map[gallery.ChannelName]v1.ActiveRollout `json:"lastRollouts,omitempty"` // including those that have ended
 
 	MovableChannels []gallery.ChannelName `json:"movableChannels,omitempty"` // those that the caller may move
+}
+
+// VersionNumbers has the numbers that a new version of an image can take.
+type VersionNumbers struct {
+	Next          string            `json:"next"`                    // follows all versions, including soft-deleted ones
+	FailedImports map[string]string `json:"failedImports,omitempty"` // the etags of replaceable imports, by number
 }
 
 // Summary describes the versions of one image that the caller may read.
@@ -287,6 +294,7 @@ func (h *handler) views() http.Handler {
 	mux.Handle("GET /ui/data/galleries", h.serve(view(h.o.Views.Galleries)))
 	mux.Handle("GET /ui/data/images", h.serve(view(h.o.Views.Images)))
 	mux.Handle("GET /ui/data/versions", h.serve(view(h.o.Views.Versions)))
+	mux.Handle("GET /ui/data/version-numbers", h.serve(view(h.o.Views.VersionNumbers)))
 	mux.Handle("GET /ui/data/shared-versions", h.serve(view(h.o.Views.SharedVersions)))
 	mux.Handle("GET /ui/data/releases", h.serve(view(h.o.Views.Releases)))
 	mux.Handle("GET /ui/data/search", h.serve(view(h.o.Views.Search)))

@@ -157,3 +157,18 @@ func TestJoinTokenFollowsACorrectedClock(t *testing.T) {
 		t.Errorf("the token still expires at %s", got)
 	}
 }
+
+func TestJoinTokenChecksTheNameAndChannelOfItsCommand(t *testing.T) {
+	f := newHostsFixture(t)
+	f.join(f.joinToken(f.operator, 1), "taken", "1", "")
+	create := func(status int, settings, want string) {
+		t.Helper()
+		f.operator(status, "POST /host-join-tokens", `{"scope":["g2","g/i"],`+settings+`}`, want)
+	}
+	create(409, `"uses":1,"hostName":"taken"`, "a host named taken already exists")
+	create(400, `"uses":1,"hostName":"Berlin 1"`, "lower-case letters")
+	create(400, `"uses":2,"hostName":"free"`, "omit the name")
+	create(400, `"uses":1,"channel":"Stable 1"`, "Stable 1")
+	create(200, `"uses":1,"hostName":"free"`, `"follow":["g2/*/stable","g/i/stable"]`)
+	create(200, `"uses":1,"channel":"latest"`, `"follow":["g2/*/latest","g/i/latest"]`)
+}

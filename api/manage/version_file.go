@@ -121,7 +121,7 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 	if err != nil {
 		return in, err
 	}
-	if _, err := h.s.Galleries.Version(ctx, ref); err == nil {
+	if _, err := h.s.Galleries.Version(ctx, ref); err == nil && in.ReplacesImport == "" {
 		return in, &gallery.Error{
 			Kind:     gallery.ErrConflict,
 			Resource: ref.String(),
@@ -137,6 +137,7 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 	in.Disks = []v1.Disk{{LUN: gallery.LUNOS, Disk: uuid.NewString()}} // a placeholder
 	write := resource.Write{Group: resource.ScopeOf(ctx).Group, DryRun: true, DisksFromSource: true, Inherit: true}
 	write.UseDefaults = !in.IgnoreDefaults
+	write.Replaces = in.ReplacesImport
 	row, err := h.s.Galleries.UpdateVersion(ctx, ref, write, with(replaceVersion, in))
 	if err != nil {
 		return in, err
@@ -180,6 +181,8 @@ func parseFileQuery(query url.Values) (v v1.Version, o gallery.ImportOptions, er
 		case "checksum":
 			o.Checksum = checksum.WithAlgorithm(value)
 			_, err = checksum.Parse(o.Checksum)
+		case "replacesImport":
+			v.ReplacesImport = value
 		case "member":
 			o.Member = value
 		case "asIs":
@@ -188,7 +191,8 @@ func parseFileQuery(query url.Values) (v v1.Version, o gallery.ImportOptions, er
 			return v, o, &gallery.Error{
 				Kind: gallery.ErrInvalid,
 				Message: fmt.Sprintf("unknown parameter %.64q; use regions, "+
-					"location, encryptionSet, ignoreDefaults, excludeFromLatest, endOfLifeDate, tag, checksum, member or asIs", name),
+					"location, encryptionSet, ignoreDefaults, excludeFromLatest, endOfLifeDate, tag, checksum, member, "+
+					"replacesImport or asIs", name),
 			}
 		}
 		if err != nil {

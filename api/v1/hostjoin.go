@@ -10,6 +10,10 @@ type HostJoinTokenRequest struct {
 	Region    string            `json:"region,omitempty"`                     // as in HostRequest
 	Uses      int               `json:"uses"`                                 // how many hosts may join
 	TTL       string            `json:"ttl,omitempty" omitted:"for 24 hours"` // default 24h, at most 365d
+
+	// HostName is the name with which a host is to join. The request fails if it is invalid or taken. The token is not bound to it.
+	HostName string `json:"hostName,omitempty"`
+	Channel  string `json:"channel,omitempty"` // for Follow in the response; default stable
 }
 
 // HostJoinToken describes a join token of hosts.
@@ -26,7 +30,8 @@ type HostJoinToken struct {
 	Expires   time.Time         `json:"expires"`
 	Obstacle  string            `json:"obstacle,omitempty"` // why no host can join with it
 
-	// Only the response that creates the token has these three.
+	// Only the response that creates the token has these four.
+	Follow []string `json:"follow,omitempty"` // the values of loggia agent join --follow
 	Secret string        `json:"secret,omitempty"`
 	CAs    []string      `json:"cas,omitempty"`   // the cluster's, in PEM
 	Nodes  []NodeAddress `json:"nodes,omitempty"` // as in Host

@@ -206,7 +206,7 @@ func (h Handlers) versions() []Route {
 			Action:  versionsType + "/write",
 			At:      authz.NewVersion,
 			Params: "file.regions file.location file.encryptionSet file.excludeFromLatest file.endOfLifeDate file.tag " +
-				"file.checksum file.member file.asIs file.ignoreDefaults",
+				"file.checksum file.member file.asIs file.ignoreDefaults file.replacesImport",
 			Handler: custom(h.Manage.PublishFile, file, v1.Version{}),
 		},
 		{

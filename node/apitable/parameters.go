@@ -140,6 +140,7 @@ var Parameters = map[string]Parameter{
 	"file.checksum":          query("checksum", text, "sha256:HEX or sha512:HEX of the request body"),
 	"file.member":            query("member", text, "The disk's name in an archive"),
 	"file.ignoreDefaults":    query("ignoreDefaults", boolean, "Take nothing from the image's defaults or its other versions"),
+	"file.replacesImport":    query("replacesImport", text, "The etag of a failed import whose number the version takes"),
 	"file.asIs":              query("asIs", boolean, "Do not unpack the file or check that it is a disk"),
 
 	"scope":         query("scope", text, "Resource id; includes everything below it"),

@@ -15,6 +15,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/param"
+	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
@@ -33,6 +34,8 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 	f := cmd.Flags()
 	f.StringSliceVar(&r.Scope, "scope", nil, scopeHelp+input.RequiredSuffix)
 	f.StringArray("label", nil, "KEY=VALUE, for each host that joins")
+	f.StringVar(&r.HostName, "name", "", "the host's name in the command to paste, which must be free (default: the machine's)")
+	f.StringVar(&r.Channel, "channel", "", "the channel that the command to paste follows (default: stable)")
 	f.IntVar(&r.Uses, "uses", 1, "how many hosts may join")
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token, at most 365d")
 	ca := f.String("agent-ca", "", `file with the CA of a load balancer, or "system" for a public one (default: --cacert)`)
@@ -65,7 +68,7 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 
 		token.Addresses = p.addresses(created.Region, created.Nodes)
 		created.Nodes = nil
-		return printJoinToken(env.UI, token, created)
+		return printJoinToken(env.UI, token, created, joinArguments(r.HostName, gallery.FollowsOfScope(created.Scope, r.Channel)))
 	})
 
 	cmd.AddCommand(&cobra.Command{
@@ -90,7 +93,7 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 	return cmd
 }
 
-func printJoinToken(ui *output.Printer, token hosttoken.Token, created v1.HostJoinToken) error {
+func printJoinToken(ui *output.Printer, token hosttoken.Token, created v1.HostJoinToken, arguments string) error {
 	if token.OtherCAs != "" {
 		for _, ca := range created.CAs {
 			token.ClusterCAs, token.OtherCAs = token.ClusterCAs+ca, strings.ReplaceAll(token.OtherCAs, ca, "")
@@ -106,20 +109,20 @@ func printJoinToken(ui *output.Printer, token hosttoken.Token, created v1.HostJo
 	}{created, token.Format()}, output.Table{Rows: [][]string{{token.Format()}}, Wide: true})
 	if err == nil {
 		ui.OfferJoin("Paste this as root on the host. Adjust the name, the channel and the driver if you need others.",
-			token.Format(), joinArguments(token.Scope), "loggia-agent")
+			token.Format(), arguments, "loggia-agent")
 	}
 	return err
 }
 
-// joinArguments returns the arguments of the suggested loggia agent join command. That command names the host after its
-// machine, and follows the channel "stable" of every image in the scope.
-func joinArguments(scope []string) string {
+// joinArguments returns the arguments of the suggested loggia agent join command. Without a name, that command names the
+// host after its machine.
+func joinArguments(name string, follow []string) string {
 	arguments := `agent join --name "$(uname -n | tr A-Z a-z)"`
-	for _, entry := range scope {
-		if !strings.Contains(entry, "/") {
-			entry += "/*"
-		}
-		arguments += " --follow " + output.ShellQuote(entry+"/stable")
+	if name != "" {
+		arguments = "agent join --name " + output.ShellQuote(name)
+	}
+	for _, entry := range follow {
+		arguments += " --follow " + output.ShellQuote(entry)
 	}
 	return arguments + " --driver directory --set path=/srv/images"
 }
