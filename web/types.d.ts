@@ -58,7 +58,9 @@ interface Host {
   lastContact?: string; region?: string; hostname?: string; agent?: string; platform?: string; duplicate?: boolean; images?: HostImage[];
   pins?: Record<string, string>; events?: HostEvent[]; servedFrom?: string; oldAgent?: boolean; lastContactUncertain?: boolean;
 }
-interface HostJoinToken { secret: string; scope: string[]; addresses?: string[]; region?: string; nodes?: { url: string }[] }
+interface HostJoinToken {
+  secret: string; scope: string[]; follow: string[]; cas: string[]; addresses?: string[]; region?: string; nodes?: { url: string }[];
+}
 interface HostEvent { time: string; kind: string; follow?: string; version?: string; error?: string }
 interface HostImage {
   follow: string; driver: string; state: string; current?: string; wanted?: string; versions?: { version: string; withdrawn?: boolean }[];
@@ -146,13 +148,11 @@ interface ImportStatus {
   lun: number; region: string; step: string; bytesDone: number; bytesTotal?: number; bytesPerSecond?: number; etaSeconds?: number; lastError?: string;
 }
 interface DeletedVersion { name: string; deleted: string; deletedBy?: string; expires: string }
-interface RegionEstimate { region: string; replicasBefore: number; replicas: number; bytes: number; upperBound?: boolean; seconds?: number }
-interface Warning { alias: string; regions: string[] }
-interface Estimate { regions: RegionEstimate[]; warnings?: Warning[] }
+interface Estimate { regions: { region: string; bytes: number; seconds?: number }[] }
+interface VersionNumbers { next: string; failedImports?: Record<string, string> }
 interface RetentionPolicy {
   keep: number; maxVersions: number; maxAgeSeconds: number; keepUsedSeconds?: number; keepReleasedSeconds?: Record<string, number>;
 }
-interface RetentionDecision { version: string; action: string; reason: string; blocked?: string }
 
 interface Channel {
   gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string; rollout?: RolloutRef;

@@ -31,7 +31,7 @@ type HostJoinToken struct {
 	Obstacle  string            `json:"obstacle,omitempty"` // why no host can join with it
 
 	// Only the response that creates the token has these four.
-	Follow []string `json:"follow,omitempty"` // the values of loggia agent join --follow
+	Follow []string      `json:"follow,omitempty"` // the values of loggia agent join --follow
 	Secret string        `json:"secret,omitempty"`
 	CAs    []string      `json:"cas,omitempty"`   // the cluster's, in PEM
 	Nodes  []NodeAddress `json:"nodes,omitempty"` // as in Host

@@ -65,6 +65,9 @@ func (x *Runner) describe(ctx context.Context, box *service.Sandbox) (v1.DryRun,
 	each(r, r.token)
 	each(r, r.assignment)
 	each(r, r.limit)
+	for _, text := range box.Warnings {
+		r.warn("%s", text)
+	}
 
 	for _, noun := range slices.Sorted(maps.Keys(r.hidden)) {
 		r.effect("%s that you may not read will be deleted too.", printable.Count(r.hidden[noun], noun))

@@ -12,8 +12,9 @@ import (
 
 // Sandbox receives the commands of dry runs in place of the Raft log. It is for one goroutine.
 type Sandbox struct {
-	Fork    *machine.Fork
-	Applied []command.Command // those that have succeeded
+	Fork     *machine.Fork
+	Applied  []command.Command // those that have succeeded
+	Warnings []string          // about parts of a request that its command does not hold
 }
 
 type sandboxKey struct{}
@@ -21,6 +22,13 @@ type sandboxKey struct{}
 // Enter returns a context whose writes go to the sandbox.
 func (b *Sandbox) Enter(ctx context.Context) context.Context {
 	return context.WithValue(resource.WithDryRun(ctx), sandboxKey{}, b)
+}
+
+// warnInDryRun adds a warning to the dry run that ctx belongs to, if there is one.
+func warnInDryRun(ctx context.Context, text string) {
+	if box, ok := ctx.Value(sandboxKey{}).(*Sandbox); ok {
+		box.Warnings = append(box.Warnings, text)
+	}
 }
 
 // errDryRunEnded stops a request whose command has succeeded in the sandbox. Nothing that follows a commit runs, so no

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import {
-  check, cluster, command, createDisk, createUser, dialog, follow, heading, HOSTILE, logIn, open, page, press, row, see, seeProblem, step, story,
-  submit, table,
+  check, cluster, command, createDisk, createUser, dialog, follow, gone, heading, HOSTILE, logIn, open, page, press, preview, row, see, seeProblem,
+  step, story, submit, table,
 } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
@@ -78,11 +78,10 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await open(`${IMAGE}/versions/1.0.0`);
     await press('Edit regions');
     await dialog().getByRole('checkbox', { name: 'east' }).uncheck();
-    await press('Apply');
-    await see('This deletes the replicas in east');
+    await see('east', preview().getByRole('alert'));
     await check('refused');
     await dialog().getByLabel('Allow removal').check();
-    await see('east: 1 → 0 replicas');
+    await see('in east will be deleted');
     await dialog().getByRole('checkbox', { name: 'asia' }).check();
     await dialog().getByLabel('Class in asia').selectOption('Premium_LRS');
     await submit({ 'Replicas in west': '2' });
@@ -106,13 +105,16 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await page.keyboard.press('Escape');
 
     await page.getByRole('button', { name: 'Edit regions' }).focus();
-    for (const key of ['Tab', 'Enter', 'Tab', 'Enter']) await page.keyboard.press(key);
+    for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+    await see('What will happen');
+    for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+    await gone(dialog());
     await see('excluded from latest');
     assert.equal(await page.locator(':focus').textContent(), 'Include in latest');
     assert.equal((await cluster.api('GET', `${IMAGE}/versions/latest`)).name, '1.1.0');
 
     await press('Delete');
-    await see('Soft delete is on');
+    await see('can be restored until');
     await submit();
     await see('2 versions');
     await press('Restore');
@@ -145,9 +147,10 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await see('1.1.0', row('debian'));
     await check('gallery');
     await follow('Access');
-    const recipient = crypto.randomUUID();
+    const recipient = 'partner';
+    await cluster.api('POST', '/acl/tenants', { name: recipient });
     await press('Share');
-    await submit({ 'Recipient id': recipient });
+    await submit({ 'Subscription or tenant': recipient });
     await press('Assign role');
     await submit({ Principal: id });
     await press('Add lock');

@@ -1,8 +1,10 @@
 // Hosts and rollouts. The test reports for each host with its own credential, as an agent does.
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import {
-  check, cluster, createDisk, createUser, dialog, fill, follow, gone, heading, HOSTILE, logIn, open, page, press, row, see, send, step, story,
-  submit, table, tick,
+  check, cluster, createDisk, createUser, dialog, fill, follow, gone, heading, HOSTILE, logIn, open, page, press, preview, row, see, send, step,
+  story, submit, table, tick,
 } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
@@ -26,6 +28,18 @@ function report(token, versions, more, machine = 'machine') {
 
 async function until(condition) {
   while (!condition((await cluster.api('GET', '/hosts?limit=1')).counts)) await page.waitForTimeout(100);
+}
+
+/**
+ * Runs a script as root of a new machine: a mount namespace with empty system directories. It has no systemd, so systemctl
+ * runs the command of the packaged unit once.
+ */
+function onNewMachine(script) {
+  const unit = readFileSync(new URL('../../packaging/linux/loggia-agent.service', import.meta.url), 'utf8');
+  writeFileSync(join(cluster.dir, 'machine.sh'), `for dir in /etc /srv /var/lib; do mount -t tmpfs tmpfs $dir; done
+    systemctl() { test "$*" = 'enable --now loggia-agent' && ${/^ExecStart=\/usr\/bin\/(.*)/m.exec(unit)[1]} --once; }
+    ${script}`);
+  return cluster.sh('env -i PATH="$PATH" unshare --map-root-user --mount sh -e machine.sh');
 }
 
 cluster.regions = ['west', 'east'];
@@ -86,13 +100,13 @@ story('hosts', () => cluster.start(), () => {
     await see(`${SHOPS} of ${SHOPS + 3} hosts ready`, row('stable', table('Channels')));
     await page.getByLabel('Select 1.0.0').check();
     await press('Delete 1 selected');
-    await see(`${SHOPS + 2} hosts hold 1.0.0. It is current on 2 of them.`, dialog());
+    await see(`${SHOPS + 2} hosts hold prod/debian/1.0.0 (current on 2,`, dialog());
     await open(`${IMAGE}/versions/1.1.0`);
     await press('Delete');
-    await see(`${SHOPS} hosts hold this version`, dialog());
+    await see(`${SHOPS} hosts hold prod/debian/1.1.0`, dialog());
     await press('Cancel');
     await press('Revoke');
-    await see(`${SHOPS} hosts hold this version`, dialog());
+    await see(`${SHOPS} hosts hold prod/debian/1.1.0`, dialog());
     await submit({ Reason: 'broken' });
     await follow('Overview');
     assert.equal(await tile('Hosts with a revoked version').textContent(), String(SHOPS));
@@ -105,16 +119,17 @@ story('hosts', () => cluster.start(), () => {
     await assert.rejects(cluster.api('GET', '/hosts/shop-10'), /404/);
   });
 
-  step('a host joins its region with the pasted command', async () => {
+  step('a host joins its region with the command exactly as it is shown', async () => {
     await cluster.sh(`for v in 1.0.0 2.0.0; do loggia publish disk.raw prod/edge/$v --regions west,east; done; loggia channel set ${EDGE} 1.0.0`);
     await press('Add host');
     await see('loggia host join-token', dialog());
     await send({ 'Name': 'vienna-1', 'Region': 'east', 'May read': 'prod/edge', 'Labels': 'site=vienna' });
     await see('Copy the command now');
     await check('host-command');
-    const pasted = (await dialog().locator('.copyable code').textContent()).replace('/srv/images', 'images --config vienna.yaml');
-    await cluster.sh(`systemctl() { env -i PATH="$PATH" loggia agent --config vienna.yaml --once; }; ${pasted}; find images | grep 1.0.0`);
-    assert.equal((await cluster.api('GET', '/hosts/vienna-1')).region, 'east');
+    const pasted = await dialog().locator('.copyable code').textContent();
+    await onNewMachine(`${pasted}\ncmp disk.raw "$(find /srv/images -type f -path '*1.0.0*' -name '*.raw')"`);
+    const { region, labels } = await cluster.api('GET', '/hosts/vienna-1');
+    assert.deepEqual([region, labels], ['east', { site: 'vienna' }]);
     await press('Close');
   });
 
@@ -126,7 +141,7 @@ story('hosts', () => cluster.start(), () => {
     await press('Move');
     await tick('in waves');
     await dialog().getByLabel('Waves', { exact: true }).fill('ring=first,100%');
-    await see('zurich-1, zurich-2', row('ring=first', dialog()));
+    await see('Wave 1 (ring=first) will now update 2 hosts: zurich-1 and zurich-2', dialog());
     await see('no host of the first wave reports a check', dialog());
     await check('promote-waves');
     assert.equal(await submit({ Soak: '1d' }), `loggia rollout start ${EDGE} 2.0.0 --waves=ring=first,100% --soak=1d`);
@@ -163,7 +178,7 @@ story('hosts', () => cluster.start(), () => {
     await table('Failures').waitFor();
     await check('rollout');
     await press('Resume');
-    await see('cannot resume with this limit', dialog());
+    await preview().getByRole('alert').waitFor();
     await submit({ 'Hosts that may fail': '1' });
     await see('waiting for the download window');
     await follow('zurich-1');
@@ -193,10 +208,10 @@ story('hosts', () => cluster.start(), () => {
     await follow(EDGE);
     await press('Move');
     await fill({ Version: '1.0.0' });
-    await see('This aborts the rollout of 2.0.0 to stable', dialog());
+    await see(`The rollout of 2.0.0 on ${EDGE} will be aborted`, dialog());
     await press('Cancel');
     await press('Roll back');
-    await see('a rollback only aborts it', dialog());
+    await see(`The rollout of 2.0.0 on ${EDGE} will be aborted`, dialog());
     await press('Cancel');
     await follow('Rollout of 2.0.0 running');
     await press('Pause');
@@ -204,7 +219,7 @@ story('hosts', () => cluster.start(), () => {
     await see('Paused in wave 1');
     await follow('2.0.0');
     await press('Revoke');
-    await see('This aborts the rollout of 2.0.0 to stable', dialog());
+    await see(`The rollout of 2.0.0 on ${EDGE} will be aborted`, dialog());
   });
 
   step('a reader of one gallery sees counts, and a reader of the subscription has no actions', async () => {
@@ -238,9 +253,9 @@ story('hosts', () => cluster.start(), () => {
     await report(tokens[0], ['2.0.0', '1.0.0'], { follow: EDGE });
     await open(ROLLOUT);
     await press('Promote');
-    await see('2.0.0 goes to 1 more host', dialog());
+    await see('Wave 2 (ring=slow) will now update 1 host', dialog());
     await tick('all remaining waves');
-    await see('without another soak', dialog());
+    await see(/Wave 3 \(100%\) will now update/, dialog());
     await check('promote-rollout');
     assert.equal(await submit(), `loggia rollout promote ${EDGE} --all`);
     await see('Running in wave 3 of 3');

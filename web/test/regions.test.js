@@ -27,7 +27,7 @@ story(`${COUNT} regions`, () => cluster.start(), () => {
     await press('Move');
     await dialog().getByLabel('Filter').fill('site0');
     await press('Select shown');
-    await see('and 4 more', dialog());
+    await see('In site07, channel prod/debian/stable will move to 1.1.0 once that has arrived', dialog());
     await check('many-promote');
     await submit();
     await see('Moves to 1.1.0 when it is complete in site07');

@@ -4,8 +4,8 @@ import { createReadStream } from 'node:fs';
 import { createServer } from 'node:http';
 import { basename, join } from 'node:path';
 import {
-  check, cluster, command, createDisk, createUser, dialog, fill, follow, gone, heading, HOSTILE, logIn, open, page, press, row, see, send, step,
-  story, submit, table, tick,
+  check, chooseFile, cluster, command, createDisk, createUser, dialog, fill, follow, gone, heading, HOSTILE, logIn, open, page, press, preview, row,
+  see, send, step, story, submit, table, tick,
 } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
@@ -18,11 +18,6 @@ const version = (name) => row(name, table('Versions'));
 const stable = () => row('stable', table('Channels'));
 const servedByStable = async () =>
   Object.fromEntries((await cluster.api('GET', `${IMAGE}/channels/stable`)).regions.map((region) => [region.name, region.version]));
-
-async function chooseFile(name) {
-  const [chooser] = await Promise.all([page.waitForEvent('filechooser'), dialog().getByLabel('File', { exact: true }).click()]);
-  await chooser.setFiles(join(cluster.dir, name));
-}
 
 /** Reads the secret that a dialog shows once, and closes the dialog. */
 async function takeSecret() {
@@ -59,7 +54,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await see('3 of 3');
     await see(/^8\.0\sMiB/, page.locator('.tiles > div', { hasText: 'Between regions' })); // not the upload itself
     await press('Promote');
-    await see('Creates a channel at 1.0.0 in all regions');
+    await see('In asia, east and west, channel prod/debian/stable will be 1.0.0');
     assert.equal(await submit(), 'loggia channel set prod/debian/stable 1.0.0');
     await see('stable', page.locator('.subtitle'));
 
@@ -127,10 +122,11 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await dialog().getByRole('alert').waitFor();
     await check('upload-refused');
     await chooseFile('disk.raw');
-    await send({ Version: '1.0.0' });
+    await fill({ Version: '1.0.0' });
     await see('already exists', dialog());
     await dialog().getByRole('checkbox', { name: 'asia' }).uncheck();
-    await see('It will not be in asia');
+    await fill({ Version: '1.0.1' });
+    await see('it will not be in asia');
 
     const network = await page.context().newCDPSession(page);
     const limitUpload = (uploadThroughput) =>
@@ -154,14 +150,14 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await follow('debian');
     await press('Move', stable());
     await tick('east');
-    await see('Replaces 1.0.0 in east');
+    await see('In east, channel prod/debian/stable will move from 1.0.0 to 1.1.0');
     await check('promote');
     await submit();
     await see('staged', stable());
     assert.deepEqual(await servedByStable(), { asia: '1.0.0', east: '1.1.0', west: '1.0.0' });
     await check('channels');
     await press('Roll back');
-    await see('1.1.0 → 1.0.0 in east');
+    await see('In east, channel prod/debian/stable will move from 1.1.0 to 1.0.0');
     await check('rollback');
     await submit();
     await gone(stable().getByText('staged'));
@@ -183,7 +179,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await press('Close');
     await see('Skips the revoked 1.1.0', stable());
     await press('Roll back');
-    await see('The revoked 1.1.0 is removed, and hosts keep 1.0.0');
+    await see('revoked 1.1.0', preview());
     await press('Cancel');
   });
 
@@ -193,19 +189,18 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await open(IMAGE);
     await press('Move', stable());
     await fill({ Channel: 'stabel' });
-    await see('stabel is a new channel');
+    await see('Channel prod/debian/stabel will be created');
     await press('Cancel');
     await press('Roll back', row('beta', table('Channels')));
-    await send();
-    await see('still get 1.0.0');
-    await press('Close');
+    await see('stays on 1.0.0', preview());
+    await submit();
     await cluster.sh('loggia channel delete prod/debian/beta; loggia version delete prod/debian/1.0.1');
   });
 
   step('a region without latest is announced before the change and listed after it', async () => {
     await open('/galleries/scratch/images/fetched/versions/1.0.0');
     await press('Exclude from latest');
-    await see('latest will have no version in west');
+    await see('leaves west without a latest version');
     await check('exclude');
     await submit();
     await follow('Overview');
@@ -216,7 +211,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await see('No latest version in west');
     await open(`${IMAGE}/versions/1.0.0`);
     await press('Revoke');
-    await see('stable will have no version in');
+    await see('without a version on channel stable');
     await open(`${IMAGE}/versions/1.1.0`);
     await press('Undo revocation');
     await submit();
@@ -261,8 +256,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await open(`${IMAGE}/policies`);
     await press('Edit retention');
     await fill({ 'beyond': '4' });
-    await see('deletes 1 version');
-    await see('delete', row('0.1.0', dialog()));
+    await see('will permanently delete 0.1.0 (');
     await check('retention');
     await submit({ 'beyond': '20', 'older than': '90d' });
     await see('20 versions');
@@ -272,7 +266,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await see('at most 20, up to 90d');
     for (const name of ['0.1.0', '0.2.0', '1.1.0']) await page.getByLabel(`Select ${name}`).check();
     await press('Delete 3 selected');
-    await see('1.1.0 is on the channel stable');
+    await see(/1\.1\.0.*stable/, preview().getByRole('alert'));
     await check('bulk-delete');
     await send();
     await see('Deleted 2, kept 1');
@@ -282,17 +276,14 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
 
   step('a mirror creates its image and imports the vendor’s file', async () => {
     await open('/galleries/prod/mirrors');
-    await press('New mirror');
-    await dialog().getByRole('combobox').first().selectOption('debian');
-    await dialog().getByLabel('Name (letters').waitFor({ state: 'hidden' });
-    assert.match(await command(), /^loggia mirror create prod\/debian /);
-    await dialog().getByRole('combobox').first().selectOption('Create a new image');
+    await press('Mirror into a new image');
     await dialog().getByLabel('Architecture').selectOption('Arm64');
-    await fill({ 'Name (letters': 'upstream', 'disk image': vendorURL('/disk.raw'), 'checksum list': vendorURL('/SHA256SUMS') });
+    await send({ 'Name (letters': 'upstream' });
+    await see('New mirror in prod');
+    await fill({ 'disk image': vendorURL('/disk.raw'), 'checksum list': vendorURL('/SHA256SUMS'), 'Check every': '1s' });
+    await preview().getByRole('alert').waitFor();
+    assert.match(await command(), /^loggia mirror create prod\/upstream /);
     await check('new-mirror');
-    await send({ 'Check every': '1s' });
-    await dialog().getByRole('alert').waitFor();
-    await assert.rejects(cluster.api('GET', '/galleries/prod/images/upstream'), /404/);
     await submit({ 'Check every': '6h' });
     assert.equal((await cluster.api('GET', '/galleries/prod/images/upstream')).architecture, 'Arm64');
     await see('current', row('upstream'));
@@ -330,7 +321,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await check('principals');
     await press('New principal');
     await fill({ Name: 'Pipeline' });
-    await see('A principal named Pipeline already exists');
+    await see('Another principal has the name "Pipeline"');
     await press('Cancel');
 
     await follow('Tokens');

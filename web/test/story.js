@@ -1,5 +1,6 @@
 // A story is a series of tests in Chromium against one real cluster. Later steps use what earlier ones created.
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { inspect, launch, newPage } from './browser.js';
 import { Cluster } from './cluster.js';
@@ -19,6 +20,7 @@ export const row = (hasText, within = page) => within.locator('tbody tr', { hasT
 export const table = (name) => page.getByRole('region', { name, exact: true });
 export const heading = (name) => page.getByRole('heading', { name, exact: true, level: 1 }).waitFor();
 export const dialog = () => page.getByRole('dialog');
+export const preview = () => dialog().getByRole('region', { name: 'Preview', exact: true });
 export const tick = (name) => dialog().getByRole('checkbox', { name }).check();
 export const command = () => dialog().locator('.copyable code').first().textContent();
 export const check = async (name) => faults.push(...await inspect(page, name));
@@ -35,6 +37,11 @@ export async function seeProblem(text) {
 export async function fill(fields) {
   await dialog().waitFor();
   for (const [label, value] of Object.entries(fields)) await dialog().getByLabel(label).first().fill(value);
+}
+
+export async function chooseFile(name) {
+  const [chooser] = await Promise.all([page.waitForEvent('filechooser'), dialog().getByLabel('File', { exact: true }).click()]);
+  await chooser.setFiles(join(cluster.dir, name));
 }
 
 /** Fills and submits the open dialog, after checking that the CLI knows the command that it shows. */

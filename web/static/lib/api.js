@@ -1,7 +1,7 @@
 import { param, queryString } from './route.js';
 
 const TIMEOUT_MS = 30_000;
-const ARM_VERSION = '2024-03-03';
+export const ARM_VERSION = '2024-03-03';
 
 export class ApiError extends Error {
   /** @param {number} status 0 if there was no response @param {string} message */
@@ -11,48 +11,29 @@ export class ApiError extends Error {
   }
 }
 
-/** @typedef {{method?: string, params?: Params, body?: unknown, etag?: string, onlyNew?: boolean}} RequestOptions */
+/**
+ * @typedef {object} RequestOptions
+ * @property {string} [method]
+ * @property {Params} [params]
+ * @property {Record<string, string>} [headers]
+ * @property {unknown} [body]
+ * @property {boolean} [harmless] whether the request changes nothing
+ */
 
 /** @param {string} path below /ui @param {RequestOptions} [options] */
-export async function send(path, { method = 'GET', params = {}, body, etag, onlyNew } = {}) {
-  const headers = {
-    'Loggia-Console': '1', 'Content-Type': 'application/json',
-    ...(etag && { 'If-Match': `"${etag}"` }), ...(onlyNew && { 'If-None-Match': '*' }),
-  };
+export async function send(path, { method = 'GET', params = {}, headers, body, harmless = method === 'GET' } = {}) {
   const response = await fetch(`/ui${path}${queryString(params)}`, {
-    method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS),
+    method, headers: { 'Loggia-Console': '1', 'Content-Type': 'application/json', ...headers },
+    body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS),
   }).catch(() => {
-    throw new ApiError(0, `The node does not respond.${method === 'GET' ? '' : ' The request may have taken effect.'}`);
+    throw new ApiError(0, `The node does not respond.${harmless ? '' : ' The request may have taken effect.'}`);
   });
   if (response.ok) return response;
-  if (onlyNew && response.status === 412) throw new ApiError(409, 'This name is taken. Choose another one.');
   throw failure(response.status, await response.json().catch(() => null));
 }
 
 /** @param {number} status @param {{error?: {message?: string}} | null} body */
-const failure = (status, body) => new ApiError(status, body?.error?.message ?? `The request failed with HTTP status ${status}.`);
-
-/**
- * Sends a file with PUT, without reading it into memory. Unlike fetch, XMLHttpRequest reports upload progress.
- * @param {string} path below /v1 @param {URLSearchParams} query @param {File} file
- * @param {(sent: number) => void} onProgress @param {AbortSignal} signal @returns {Promise<unknown>}
- */
-export function upload(path, query, file, onProgress, signal) {
-  return new Promise((resolve, reject) => {
-    const xhr = new XMLHttpRequest();
-    query.set('subscription', param('subscription'));
-    xhr.open('PUT', `/ui/api/v1${path}?${query}`);
-    xhr.setRequestHeader('Loggia-Console', '1');
-    xhr.setRequestHeader('Content-Type', 'application/octet-stream');
-    xhr.responseType = 'json';
-    xhr.upload.onprogress = (event) => onProgress(event.loaded);
-    xhr.onload = () => (xhr.status === 200 ? resolve(xhr.response) : reject(failure(xhr.status, xhr.response)));
-    xhr.onerror = () => reject(new ApiError(0, 'The upload was interrupted, or the file could not be read.'));
-    xhr.onabort = () => reject(new Error('The upload was canceled.'));
-    signal.addEventListener('abort', () => xhr.abort());
-    xhr.send(file);
-  });
-}
+export const failure = (status, body) => new ApiError(status, body?.error?.message ?? `The request failed with HTTP status ${status}.`);
 
 /** @template T @param {string} path @param {RequestOptions} [options] @returns {Promise<T>} */
 export async function request(path, options) {

@@ -17,7 +17,7 @@ export function textField(label, name, attributes) {
 export const optionalField = (label, name, attributes) => textField(label, name, { required: false, ...attributes });
 
 /** @param {string} [value] */
-export const versionField = (value) => textField('Version', 'version', { value, pattern: '\\d+\\.\\d+\\.\\d+', title: 'Three numbers, such as 1.2.0' });
+export const versionField = (value) => textField('Version', 'version', { value, placeholder: 'such as 1.2.0' });
 
 /** For a period such as 90d. @param {string} label @param {string} name @param {Attributes} [attributes] */
 export function periodField(label, name, attributes) {
@@ -32,6 +32,18 @@ export function textArea(label, name, text, attributes) {
 /** @param {Child} label @param {string} name @param {boolean} [checked] @param {Attributes} [attributes] */
 export function checkbox(label, name, checked, attributes) {
   return h('label.check', {}, h('input', { type: 'checkbox', name, checked, ...attributes }), label);
+}
+
+/**
+ * Disables the controls whose values would be ignored. The attribute data-if names a checkbox that must be ticked, and
+ * data-unless one that must not be. @param {Element} form
+ */
+export function applyConditions(form) {
+  const ticked = new Set([.../** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll('input:checked'))].map(({ name }) => name));
+  for (const control of /** @type {NodeListOf<HTMLElement>} */ (form.querySelectorAll('[data-if], [data-unless]'))) {
+    const { if: required, unless = '' } = control.dataset;
+    control.toggleAttribute('disabled', required ? !ticked.has(required) : ticked.has(unless));
+  }
 }
 
 /** Fields side by side. @param {...Child} fields */

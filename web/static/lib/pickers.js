@@ -44,10 +44,11 @@ export function targetPicker(regions, targets, version) {
     return [
       checkbox([name, home && badge('plain', 'home')], `target:${name}`, Boolean(target), { disabled: home }),
       h('input', { type: 'number', name: `count:${name}`, 'aria-label': `Replicas in ${name}`, required: true, min: 1, max: 100,
-        value: target?.regionalReplicaCount ?? version?.replicaCount ?? 1 }),
+        'data-if': `target:${name}`, value: target?.regionalReplicaCount ?? version?.replicaCount ?? 1 }),
       target && version
         ? [storageClass, h('input', { type: 'hidden', name: `class:${name}`, value: storageClass })]
-        : select({ name: `class:${name}`, 'aria-label': `Class in ${name}` }, [...new Set([...CLASSES, storageClass])], storageClass),
+        : select({ name: `class:${name}`, 'aria-label': `Class in ${name}`, 'data-if': `target:${name}` },
+          [...new Set([...CLASSES, storageClass])], storageClass),
     ];
   });
   return picker(regions.length, table('Target regions', ['Region', 'Replicas', 'Class'], rows), 'tbody tr');

@@ -1,6 +1,6 @@
 import { ApiError } from './api.js';
 import { byId, h } from './dom.js';
-import { count, localTime, nameList, number } from './format.js';
+import { count, localTime, number } from './format.js';
 import { href, resourcePath, withParams } from './route.js';
 
 /** @param {string} address @param {Child} text */
@@ -140,10 +140,6 @@ export function problemList(notices, whenNone) {
   const problems = failuresFirst(notices.filter(Boolean), (problem) => problem instanceof Element && problem.matches('.bad, :has(.bad)'));
   return h('section.stack', { 'aria-label': 'Problems' }, problems.length ? folded(problems) : notice('ok', whenNone));
 }
-
-/** The regions that a change leaves without latest or a channel. @param {Warning[]} [all] */
-export const warnings = (all = []) => all.length > 0 && h('div.stack', {}, all.map(({ alias, regions }) =>
-  notice('warn', `${alias} will have no version in ${nameList(regions)}`, `Pulls of ${alias} will fail there.`)));
 
 /** @type {Record<number, string>} */
 const ADVICE = {

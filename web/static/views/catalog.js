@@ -1,4 +1,4 @@
-import { regionNames, v1, v1List } from '../lib/api.js';
+import { regionNames, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { regionsByVersion } from '../lib/channel-regions.js';
 import { h } from '../lib/dom.js';
@@ -7,6 +7,7 @@ import { filterMenu, noMatches, searchBox, selectField, textField } from '../lib
 import { href, param, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, copyable, empty, externalLink, facts, heading, link, pager, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 
 const PAGE_SIZE = 24;
 const KINDS = ['shared', 'community'];
@@ -74,7 +75,6 @@ async function imageCard(image) {
 export function report(version) {
   confirmAction({
     title: `Report ${version.image} ${version.name}`,
-    text: 'The operators of this cluster receive the report and can quarantine the version.',
     verb: 'Report',
     fields: [
       selectField('Category', 'category', [['ImageFlaggedUnsafe', 'Unsafe image'], ['CopyrightValidation', 'Copyright violation'],
@@ -82,6 +82,6 @@ export function report(version) {
       textField('Details', 'details'),
     ],
     command: ({ category, details }) => cli('community', 'report', version.id, '--category', category, '--details', details || 'TEXT'),
-    run: (body) => v1(`${versionPath(version)}/report`, { method: 'POST', body }),
+    request: (body) => write('POST', `${versionPath(version)}/report`, { body }),
   });
 }

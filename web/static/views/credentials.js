@@ -1,11 +1,11 @@
 // How a service principal logs in: client secrets and federated credentials.
-import { v1, v1List } from '../lib/api.js';
+import { v1List } from '../lib/api.js';
 import { confirmAction, shownOnce } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { parsePeriod } from '../lib/format.js';
 import { fieldRow, optionalField, periodField, textField } from '../lib/forms.js';
 import { cli } from '../lib/session.js';
 import { button, card, prose, table, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 
 /** @param {Principal} principal @param {boolean} writes */
 export function secretsCard({ id, name: owner, clientId, secrets = [] }, writes) {
@@ -15,18 +15,15 @@ export function secretsCard({ id, name: owner, clientId, secrets = [] }, writes)
     verb: 'Create',
     fields: fieldRow(optionalField('Name', 'name'), periodField('Lifetime', 'ttl', { value: '90d', required: true })),
     command: ({ name, ttl }) => cli('acl', 'principal', 'secret', 'add', id, name && `--name=${name}`, `--ttl=${ttl}`),
-    run: async ({ name, ttl }) => {
-      /** @type {ClientSecret} */
-      const { secret } = await v1(path, { method: 'POST', body: { name, ttl: `${parsePeriod(ttl)}s` } });
-      return shownOnce({ 'Client id': clientId, 'Client secret': secret });
-    },
+    request: (body) => write('POST', path, { body }),
+    done: (/** @type {ClientSecret} */ { secret }) => shownOnce({ 'Client id': clientId, 'Client secret': secret }),
   });
   const remove = (/** @type {ClientSecret} */ secret) => confirmAction({
     title: `Remove the client secret ${secret.name ?? `${secret.hint}…`}`,
     verb: 'Remove',
     danger: true,
     command: () => cli('acl', 'principal', 'secret', 'remove', id, secret.id),
-    run: () => v1(`${path}/${secret.id}`, { method: 'DELETE' }),
+    request: () => write('DELETE', `${path}/${secret.id}`),
   });
   const rows = secrets.map((secret) => [
     prose(secret.name ?? 'Unnamed'), `${secret.hint}…`, secret.expires ? time(secret.expires) : 'Never', writes && button('Remove', () => remove(secret)),
@@ -52,17 +49,14 @@ export async function federationCard({ id, name: owner }, writes) {
     ],
     command: ({ name, ...claims }) => cli('acl', 'principal', 'federation', 'add', id, name || 'NAME',
       ...Object.entries(claims).map(([flag, text]) => `--${flag}=${text || flag.toUpperCase()}`)),
-    run: async ({ name, ...body }) => {
-      if (credentials.some((credential) => credential.name === name)) throw new Error('This name is taken. Choose another one.');
-      await v1(`${path}/${encodeURIComponent(name)}`, { method: 'PUT', body });
-    },
+    request: ({ name, ...body }) => write('PUT', `${path}/${encodeURIComponent(name)}`, { onlyNew: true, body }),
   });
   const remove = (/** @type {string} */ name) => confirmAction({
     title: `Remove the federated credential ${name}`,
     verb: 'Remove',
     danger: true,
     command: () => cli('acl', 'principal', 'federation', 'remove', id, name),
-    run: () => v1(`${path}/${encodeURIComponent(name)}`, { method: 'DELETE' }),
+    request: () => write('DELETE', `${path}/${encodeURIComponent(name)}`),
   });
   const rows = credentials.map(({ name, issuer, subject, audience }) =>
     [prose(name), prose(issuer), prose(subject), prose(audience), writes && button('Remove', () => remove(name))]);

@@ -6,6 +6,7 @@ import { filterMenu } from '../lib/forms.js';
 import { href, navigate, param, resourcePath, withParams } from '../lib/route.js';
 import { cli, session } from '../lib/session.js';
 import { button, card, copyable, detail, empty, facts, heading, link, notice, tabs, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { fileURL, listedNameOf, PLATFORMS } from './feed-snippets.js';
 import { accessBadge, imageNames, SHARE } from './feeds.js';
 import { loadGallery } from './gallery.js';
@@ -81,11 +82,10 @@ async function usageCard(feed, images) {
 function rotate({ name }) {
   confirmAction({
     title: `Rotate the secret of ${name}`,
-    text: 'Every client that uses the old secret loses access at once, also in the middle of a download.',
     verb: 'Rotate',
     danger: true,
     command: () => cli('feed', 'rotate', name),
-    run: () => v1(`/feeds/${name}/rotate`, { method: 'POST' }),
+    request: () => write('POST', `/feeds/${name}/rotate`),
   });
 }
 
@@ -93,13 +93,10 @@ function rotate({ name }) {
 function remove({ name, gallery }) {
   confirmAction({
     title: `Delete the feed ${name}`,
-    text: 'Its addresses stop working at once. The gallery does not change.',
     verb: 'Delete',
     danger: true,
     command: () => cli('feed', 'delete', name),
-    run: async () => {
-      await v1(`/feeds/${name}`, { method: 'DELETE' });
-      navigate(href(`${resourcePath(gallery)}/feeds`));
-    },
+    request: () => write('DELETE', `/feeds/${name}`),
+    done: () => navigate(href(`${resourcePath(gallery)}/feeds`)),
   });
 }

@@ -1,4 +1,4 @@
-import { v1, v1List } from '../lib/api.js';
+import { v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { count, nameList } from '../lib/format.js';
 import { checkbox, fieldset, textField } from '../lib/forms.js';
@@ -7,6 +7,7 @@ import { namePicker, pickedNames } from '../lib/pickers.js';
 import { href, navigate, param, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, detail, empty, link, prose, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { galleryHeader, loadGallery } from './gallery.js';
 
 export const SHARE = 'Microsoft.Compute/galleries/share/action';
@@ -54,16 +55,16 @@ async function create({ name: gallery }) {
     text: 'A feed serves files, an OCI registry and simplestreams. Its settings cannot change later.',
     verb: 'Create',
     fields: [
-      textField('Name (lowercase letters, digits and dashes)', 'name',
-        { value: gallery.toLowerCase().replace(/[._]+/g, '-').slice(0, 63), maxlength: 63, pattern: '[a-z0-9]+([_\\-][a-z0-9]+)*' }),
+      textField('Name (lowercase letters, digits and dashes)', 'name', { value: gallery.toLowerCase().replace(/[._]+/g, '-').slice(0, 63) }),
       images.length > 0 && fieldset('Images', 'With none selected, the feed serves all images, including future ones.', namePicker(images, [])),
       checkbox('Anonymous: anyone who can reach a node can read it; encrypted versions are left out', 'anonymous'),
       checkbox('Offer gzip as well as zstd: smaller downloads for most registry clients, more CPU time', 'gzip'),
     ],
     command: (values) => cli('feed', 'create', values.name || 'NAME', `--gallery=${gallery}`,
       ...pickedNames(images, values).map((image) => `--image=${image}`), values.anonymous && '--anonymous', values.gzip && '--gzip'),
-    run: async (values) => navigate(feedAddress(await v1('/feeds', { method: 'POST', body: {
+    request: (values) => write('POST', '/feeds', { body: {
       name: values.name, gallery, images: pickedNames(images, values), anonymous: Boolean(values.anonymous), gzip: Boolean(values.gzip),
-    } }))),
+    } }),
+    done: (/** @type {Feed} */ feed) => navigate(feedAddress(feed)),
   });
 }

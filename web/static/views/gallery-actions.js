@@ -1,9 +1,10 @@
-import { regionNames, v1 } from '../lib/api.js';
+import { regionNames } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { checkbox, fieldRow, optionalField, selectField, textField } from '../lib/forms.js';
 import { href, navigate, resourcePath } from '../lib/route.js';
 import { cli, session } from '../lib/session.js';
 import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
+import { write } from '../lib/writes.js';
 
 /** @param {Gallery} [gallery] */
 function settingFields(gallery) {
@@ -11,7 +12,7 @@ function settingFields(gallery) {
     optionalField('Description', 'description', { value: gallery?.description }),
     tagsField(gallery?.tags),
     fieldRow(checkbox('Keep deleted versions restorable', 'softDelete', gallery?.softDelete),
-      textField('For how many days', 'days', { type: 'number', min: 1, max: 365, value: gallery?.softDeleteDays ?? 7 })),
+      textField('For how many days', 'days', { type: 'number', min: 1, max: 365, 'data-if': 'softDelete', value: gallery?.softDeleteDays ?? 7 })),
   ];
 }
 
@@ -34,16 +35,15 @@ export async function createGallery(groups) {
     text: 'A gallery holds images. Sharing and feeds apply to a whole gallery.',
     verb: 'Create',
     fields: [
-      textField('Name (letters, digits, dots and underscores)', 'name', { maxlength: 80, pattern: '[A-Za-z0-9][\\w.]*' }),
+      textField('Name (letters, digits, dots and underscores)', 'name'),
       fieldRow(selectField('Resource group', 'group', groups), selectField('Home region', 'location', regions, session.user?.region)),
       settingFields(),
     ],
     command: (values) => cli('gallery', 'create', values.name || 'NAME', `--location=${values.location}`,
       values.group !== 'default' && `--resource-group=${values.group}`, ...settingFlags(values)),
-    run: async ({ name, group, location, ...values }) => {
-      await v1(resourcePath(name), { method: 'PUT', onlyNew: true, params: { resourceGroup: group }, body: { location, ...settingsOf(values) } });
-      navigate(href(resourcePath(name)));
-    },
+    request: ({ name, group, location, ...values }) =>
+      write('PUT', resourcePath(name), { onlyNew: true, params: { resourceGroup: group }, body: { location, ...settingsOf(values) } }),
+    done: (_, { name }) => navigate(href(resourcePath(name))),
   });
 }
 
@@ -54,7 +54,7 @@ export function editGallery(gallery) {
     verb: 'Save',
     fields: settingFields(gallery),
     command: (values) => cli('gallery', 'update', gallery.name, ...settingFlags(values, gallery)),
-    run: (values) => v1(resourcePath(gallery.name), { method: 'PATCH', etag: gallery.etag, body: settingsOf(values, gallery) }),
+    request: (values) => write('PATCH', resourcePath(gallery.name), { etag: gallery.etag, body: settingsOf(values, gallery) }),
   });
 }
 
@@ -62,13 +62,10 @@ export function editGallery(gallery) {
 export function deleteGallery({ name }) {
   confirmAction({
     title: `Delete the gallery ${name}`,
-    text: 'The gallery must be empty and private. This cannot be undone.',
     verb: 'Delete',
     danger: true,
     command: () => cli('gallery', 'delete', name),
-    run: async () => {
-      await v1(resourcePath(name), { method: 'DELETE' });
-      navigate(href('/galleries'));
-    },
+    request: () => write('DELETE', resourcePath(name)),
+    done: () => navigate(href('/galleries')),
   });
 }

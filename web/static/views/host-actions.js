@@ -1,9 +1,9 @@
-import { v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { versionField } from '../lib/forms.js';
 import { hostPath, href, navigate } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { changedTags, tagLines, tagsField } from '../lib/tags.js';
+import { write } from '../lib/writes.js';
 
 export const HOSTS = 'Loggia.Fleet/hosts';
 
@@ -19,7 +19,7 @@ export function editLabels({ name, labels = {}, etag }) {
     verb: 'Save',
     fields: tagsField(labels, 'Labels'),
     command: ({ tags }) => cli('host', 'update', name, ...labelFlags(tags), ...removed(tags).map((key) => `--remove-label=${key}`)),
-    run: ({ tags }) => v1(hostPath(name), { method: 'PATCH', etag, body: { labels: changedTags(tags, labels, 'label') ?? labels } }),
+    request: ({ tags }) => write('PATCH', hostPath(name), { etag, body: { labels: changedTags(tags, labels, 'label') ?? labels } }),
   });
 }
 
@@ -34,7 +34,7 @@ export function pin({ name }, image, current) {
     verb: 'Pin',
     fields: versionField(current),
     command: ({ version }) => cli('host', 'pin', name, image, version || 'VERSION'),
-    run: (body) => v1(pinPath(name, image), { method: 'PUT', body }),
+    request: (body) => write('PUT', pinPath(name, image), { body }),
   });
 }
 
@@ -42,10 +42,9 @@ export function pin({ name }, image, current) {
 export function unpin({ name }, image) {
   confirmAction({
     title: `Unpin ${image} on ${name}`,
-    text: 'The host follows its channel again.',
     verb: 'Unpin',
     command: () => cli('host', 'unpin', name, image),
-    run: () => v1(pinPath(name, image), { method: 'DELETE' }),
+    request: () => write('DELETE', pinPath(name, image)),
   });
 }
 
@@ -53,26 +52,21 @@ export function unpin({ name }, image) {
 export function retry({ name }) {
   confirmAction({
     title: `Tell ${name} to retry`,
-    text: 'Its agent ends its backoff, and tries again what has failed.',
     verb: 'Retry',
+    background: true,
     command: () => cli('host', 'retry', name),
-    run: () => v1(`${hostPath(name)}/retry`, { method: 'POST' }),
+    request: () => write('POST', `${hostPath(name)}/retry`),
   });
 }
 
 /** @param {Host} host */
-export function remove({ name, etag, pins = {} }) {
-  const pinned = Object.entries(pins).map((entry) => entry.join(' ')).join(', ');
+export function remove({ name, etag }) {
   confirmAction({
     title: `Delete the host ${name}`,
-    text: ['Its credential stops working. The machine keeps its images, but learns of no more releases or revocations.',
-      pinned && ` It loses its pins, also if it joins again: ${pinned}.`],
     verb: 'Delete',
     danger: true,
     command: () => cli('host', 'delete', name),
-    run: async () => {
-      await v1(hostPath(name), { method: 'DELETE', etag });
-      navigate(href('/hosts'));
-    },
+    request: () => write('DELETE', hostPath(name), { etag }),
+    done: () => navigate(href('/hosts')),
   });
 }

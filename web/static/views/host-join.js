@@ -1,4 +1,3 @@
-import { list, v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { shellWord } from '../lib/format.js';
@@ -6,21 +5,20 @@ import { checkbox, fieldRow, moreOptions, optionalField, textField } from '../li
 import { cli, session } from '../lib/session.js';
 import { changedTags, tagsField } from '../lib/tags.js';
 import { copyable, notice } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { labelFlags } from './host-actions.js';
 
 /** @param {string} text */
 const words = (text) => text.split(/[\s,]+/).filter(Boolean);
 
-export async function addHost() {
-  /** @type {string[]} */
-  const cas = await list('cas');
+export function addHost() {
   confirmAction({
     title: 'Add a host',
-    text: 'You get a command to paste on the host. It works once, within 24 hours.',
+    text: 'You get a command to paste on the host.',
     verb: 'Create the command',
     fields: [
       fieldRow(
-        textField('Name', 'name', { placeholder: 'berlin-1', pattern: '[a-z0-9]([a-z0-9._\\-]*[a-z0-9])?', title: 'Lower-case letters, digits and . _ -' }),
+        textField('Name', 'name', { placeholder: 'berlin-1' }),
         optionalField('Region', 'region', { placeholder: session.user?.region })),
       fieldRow(textField('May read', 'scope', { placeholder: 'GALLERY, GALLERY/IMAGE' }), textField('Channel', 'channel', { value: 'stable' })),
       tagsField({}, 'Labels'),
@@ -28,15 +26,16 @@ export async function addHost() {
         optionalField('Addresses at which it reaches the cluster, in place of the nodes’', 'addresses', { placeholder: location.origin }),
         checkbox('The address has a certificate that the host’s system trusts', 'systemCAs')),
     ],
-    command: ({ scope, region, tags, addresses, systemCAs }) => cli('host', 'join-token', `--scope=${words(scope).join(',') || 'GALLERY'}`,
-      region && `--region=${region}`, ...labelFlags(tags), addresses && `--agent-address=${words(addresses).join(',')}`,
-      systemCAs && '--agent-ca=system'),
-    run: async ({ name, scope, channel, region, tags, addresses, systemCAs }) => {
-      /** @type {HostJoinToken} */
-      const created = await v1('/host-join-tokens', { method: 'POST',
-        body: { scope: words(scope), region: region || undefined, labels: changedTags(tags, {}, 'label'), addresses: words(addresses), uses: 1 } });
-      const token = await formatToken(created, systemCAs ? [] : cas);
-      const follow = created.scope.map((entry) => `--follow ${shellWord(`${entry}${entry.includes('/') ? '' : '/*'}/${channel}`)}`);
+    command: ({ name, scope, channel, region, tags, addresses, systemCAs }) => cli('host', 'join-token',
+      `--scope=${words(scope).join(',') || 'GALLERY'}`, name && `--name=${name}`, channel && `--channel=${channel}`, region && `--region=${region}`,
+      ...labelFlags(tags), addresses && `--agent-address=${words(addresses).join(',')}`, systemCAs && '--agent-ca=system'),
+    request: ({ name, scope, channel, region, tags, addresses }) => write('POST', '/host-join-tokens', { body: {
+      hostName: name, channel, scope: words(scope), region: region || undefined,
+      labels: changedTags(tags, {}, 'label'), addresses: words(addresses), uses: 1,
+    } }),
+    done: async (/** @type {HostJoinToken} */ created, { name, systemCAs }) => {
+      const token = await formatToken(created, systemCAs ? [] : created.cas);
+      const follow = created.follow.map((entry) => `--follow ${shellWord(entry)}`);
       return h('div.stack', {},
         notice('warn', 'Copy the command now', 'It holds the join token, and cannot be shown again.'),
         h('p', {}, 'Install Loggia on the host, and paste this as root. Adjust the driver if you need another.'),

@@ -1,4 +1,4 @@
-import { armList, regionNames, v1 } from '../lib/api.js';
+import { armList, regionNames } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { lastSegment, targetText } from '../lib/format.js';
 import { checkbox, fieldRow, fieldset, moreOptions, optionalField, selectField, textField } from '../lib/forms.js';
@@ -6,6 +6,7 @@ import { pickedTargets, targetPicker, targetsFirst } from '../lib/pickers.js';
 import { href, navigate, param, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
+import { write } from '../lib/writes.js';
 
 const MAX_OFFER = 64;
 
@@ -26,25 +27,16 @@ export async function encryptionSets(current) {
   return (current ? [current, ...others] : others).map((id) => [id, lastSegment(id)]);
 }
 
-export const nameField = () =>
-  textField('Name (letters, digits, dots, dashes and underscores)', 'name', { maxlength: 80, pattern: '[A-Za-z0-9][\\w.\\-]*' });
-
-export const platformFields = () => [
-  fieldRow(selectField('Operating system', 'osType', ['Linux', 'Windows']), selectField('Architecture', 'architecture', ['x64', 'Arm64'])),
-  fieldRow(selectField('Firmware', 'hyperVGeneration', [['V2', 'UEFI (V2)'], ['V1', 'BIOS (V1)']]),
-    selectField('State', 'osState', ['Generalized', 'Specialized'])),
-];
-
-/** @param {string} gallery @param {Record<string, string>} values of nameField and platformFields; the others are optional */
-export function createCommand(gallery, { name, description, osType, architecture, hyperVGeneration, osState, publisher, offer, sku, tags = '' }) {
+/** @param {string} gallery @param {Record<string, string>} values */
+function createCommand(gallery, { name, description, osType, architecture, hyperVGeneration, osState, publisher, offer, sku, tags }) {
   return cli('image', 'create', `${gallery}/${name || 'NAME'}`, `--os-type=${osType}`, `--architecture=${architecture}`,
     `--generation=${hyperVGeneration}`, `--os-state=${osState}`,
     ...Object.entries({ description, publisher, offer, sku }).map(([flag, text]) => text && `--${flag}=${text}`), ...tagFlags(tags));
 }
 
-/** Creates an image. @param {string} gallery @param {Record<string, string>} values as for createCommand @returns {Promise<Definition>} */
-export function putImage(gallery, { name, description, osType, architecture, hyperVGeneration, osState, publisher, offer, sku, tags = '' }) {
-  return v1(resourcePath(gallery, name), { method: 'PUT', onlyNew: true, body: {
+/** @param {string} gallery @param {Record<string, string>} values */
+function putImage(gallery, { name, description, osType, architecture, hyperVGeneration, osState, publisher, offer, sku, tags }) {
+  return write('PUT', resourcePath(gallery, name), { onlyNew: true, body: {
     description, osType, architecture, hyperVGeneration, osState, tags: changedTags(tags),
     publisher: publisher || gallery,
     offer: offer || name.slice(0, MAX_OFFER).replace(/\.+$/, ''),
@@ -52,24 +44,24 @@ export function putImage(gallery, { name, description, osType, architecture, hyp
   } });
 }
 
-/** @param {string} gallery */
-export function createImage(gallery) {
+/** @param {string} gallery @param {(image: Definition) => void} [next] by default, the image's page opens */
+export function createImage(gallery, next = ({ name }) => navigate(href(resourcePath(gallery, name)))) {
   confirmAction({
     title: `New image in ${gallery}`,
     text: 'An image holds the versions of one system. Its platform and identifier cannot change later.',
     verb: 'Create',
     fields: [
-      nameField(),
+      textField('Name (letters, digits, dots, dashes and underscores)', 'name'),
       optionalField('Description', 'description'),
-      platformFields(),
+      fieldRow(selectField('Operating system', 'osType', ['Linux', 'Windows']), selectField('Architecture', 'architecture', ['x64', 'Arm64'])),
+      fieldRow(selectField('Firmware', 'hyperVGeneration', [['V2', 'UEFI (V2)'], ['V1', 'BIOS (V1)']]),
+        selectField('State', 'osState', ['Generalized', 'Specialized'])),
       moreOptions(fieldRow(optionalField('Publisher', 'publisher', { placeholder: gallery }),
         optionalField('Offer', 'offer', { placeholder: 'The name' }), optionalField('SKU', 'sku', { placeholder: 'default' })), tagsField()),
     ],
     command: (values) => createCommand(gallery, values),
-    run: async (values) => {
-      await putImage(gallery, values);
-      navigate(href(resourcePath(gallery, values.name)));
-    },
+    request: (values) => putImage(gallery, values),
+    done: next,
   });
 }
 
@@ -81,7 +73,7 @@ export function editImage(image) {
     fields: [optionalField('Description', 'description', { value: image.description }), endOfLifeField(image.endOfLifeDate), tagsField(image.tags)],
     command: ({ description, endOfLife, tags }) => cli('image', 'update', `${image.gallery}/${image.name}`, `--description=${description}`,
       endOfLifeFlag(endOfLife, image.endOfLifeDate), ...tagFlags(tags, image.tags)),
-    run: ({ description, endOfLife, tags }) => patchImage(image,
+    request: ({ description, endOfLife, tags }) => patchImage(image,
       { description, endOfLifeDate: changedEndOfLife(endOfLife, image.endOfLifeDate), tags: changedTags(tags, image.tags) }),
   });
 }
@@ -101,27 +93,24 @@ export async function editDefaults(image) {
       checkbox('Refuse unencrypted versions', 'required', image.requireEncryption),
     ],
     command: (values) => cli('image', 'update', `${image.gallery}/${image.name}`,
-      `--default-regions=${pickedTargets(regions, values).map(targetText).join(',')}`, `--default-encryption-set=${values.set}`,
-      `--require-encryption=${Boolean(values.required)}`),
-    run: (values) => patchImage(image,
+      `--default-regions=${pickedTargets(regions, values).map(targetText).join(',') || 'none'}`,
+      `--default-encryption-set=${values.set || 'none'}`, `--require-encryption=${Boolean(values.required)}`),
+    request: (values) => patchImage(image,
       { defaultRegions: pickedTargets(regions, values), defaultEncryptionSet: values.set, requireEncryption: Boolean(values.required) }),
   });
 }
 
 /** @param {Definition} image @param {object} body */
-const patchImage = (image, body) => v1(resourcePath(image.gallery, image.name), { method: 'PATCH', etag: image.etag, body });
+const patchImage = (image, body) => write('PATCH', resourcePath(image.gallery, image.name), { etag: image.etag, body });
 
 /** @param {Definition} image */
 export function deleteImage({ gallery, name }) {
   confirmAction({
     title: `Delete the image ${gallery}/${name}`,
-    text: 'The image must have no versions. This cannot be undone.',
     verb: 'Delete',
     danger: true,
     command: () => cli('image', 'delete', `${gallery}/${name}`),
-    run: async () => {
-      await v1(resourcePath(gallery, name), { method: 'DELETE' });
-      navigate(href(resourcePath(gallery)));
-    },
+    request: () => write('DELETE', resourcePath(gallery, name)),
+    done: () => navigate(href(resourcePath(gallery))),
   });
 }

@@ -60,7 +60,7 @@ function selectBox(name) {
 function selectionActions(image, page) {
   const shown = page.rows.map(({ name }) => name);
   const remove = async () => (await import('./version-delete.js'))
-    .deleteVersions(image, [...selection.names], page, (name) => selection.names.delete(name));
+    .deleteVersions(image, [...selection.names], (name) => selection.names.delete(name));
   return [
     selection.names.size > 0 && button(`Delete ${selection.names.size} selected`, remove, 'danger'),
     selection.names.size > 0 && button('Clear selection', () => select([...selection.names], false)),

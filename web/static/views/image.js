@@ -7,6 +7,7 @@ import { refreshSecondsFor } from '../lib/progress.js';
 import { href, param, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { breadcrumbs, button, card, detail, facts, heading, link, notice, table, tabs, tags, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { channelsCard } from './channels.js';
 import { versionsCard } from './image-versions.js';
 import { retentionNotice, retentionText } from './retention.js';
@@ -83,18 +84,16 @@ async function deletedVersions(gallery, image, can) {
   const deleted = all.filter(({ name }) => name.includes(param('q'))).sort((a, b) => b.deleted.localeCompare(a.deleted));
   const restore = (/** @type {string} */ name) => confirmAction({
     title: `Restore ${gallery}/${image}/${name}`,
-    text: 'The version becomes available again, and can become latest.',
     verb: 'Restore',
     command: () => cli('version', 'restore', `${gallery}/${image}/${name}`),
-    run: () => v1(`${path}/${name}/restore`, { method: 'POST' }),
+    request: () => write('POST', `${path}/${name}/restore`),
   });
   const purge = (/** @type {string} */ name) => confirmAction({
     title: `Purge ${gallery}/${image}/${name}`,
-    text: 'The version can no longer be restored, and its number becomes free.',
     verb: 'Purge',
     danger: true,
     command: () => cli('version', 'purge', `${gallery}/${image}/${name}`),
-    run: () => v1(`${path}/${name}`, { method: 'DELETE' }),
+    request: () => write('DELETE', `${path}/${name}`),
   });
   const more = deleted.length - MAX_DELETED_ROWS;
   return deleted.length > 0 && card('Deleted versions', more > 0 && detail(`Search above to find ${more} older ones`),

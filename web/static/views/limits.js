@@ -1,10 +1,11 @@
-import { regionNames, v1, v1List } from '../lib/api.js';
+import { regionNames, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { fieldRow, selectField, textField } from '../lib/forms.js';
+import { checkbox, fieldRow, selectField, textField } from '../lib/forms.js';
 import { listCard } from '../lib/paging.js';
 import { cli } from '../lib/session.js';
 import { button, detail, empty, prose, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { settingsView } from './settings.js';
 
 const TYPE = 'Loggia.Cluster/limits';
@@ -51,9 +52,10 @@ async function set(limit) {
     fields: [
       !limit && fieldRow(selectField('From', 'from', regions), selectField('To', 'to', regions)),
       textField('Rate', 'rate', { placeholder: 'such as 100Mbit/s or 12.5MB/s', value: limit?.rate.replace(' ', '') }),
+      !limit && checkbox('Replace the limit that this route already has', 'replace'),
     ],
     command: ({ rate, ...key }) => cli('limit', 'set', rate || 'RATE', ...keyFlags(limit ?? key)),
-    run: ({ rate, ...key }) => v1('/limits', { method: 'PUT', body: { ...keyOf(limit ?? key), rate } }),
+    request: ({ rate, replace, ...key }) => write('PUT', '/limits', { onlyNew: !limit && !replace, body: { ...keyOf(limit ?? key), rate } }),
   });
 }
 
@@ -64,6 +66,6 @@ function remove(limit) {
     verb: 'Remove',
     danger: true,
     command: () => cli('limit', 'remove', ...keyFlags(limit)),
-    run: () => v1('/limits', { method: 'DELETE', params: keyOf(limit) }),
+    request: () => write('DELETE', '/limits', { params: keyOf(limit) }),
   });
 }

@@ -1,10 +1,11 @@
-import { arm, armList } from '../lib/api.js';
+import { armList } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { scopeName } from '../lib/format.js';
 import { selectField, textField } from '../lib/forms.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, empty, notAllowed, table } from '../lib/widgets.js';
+import { armWrite } from '../lib/writes.js';
 
 const TYPE = 'Microsoft.Authorization/locks';
 
@@ -36,13 +37,13 @@ function add(scope) {
     title: `Lock ${scopeName(scope)}`,
     verb: 'Add lock',
     fields: [
-      textField('Name', 'name', { pattern: '[^\\/]*[^\\/. ]', title: 'No slashes, and no dot or space at the end' }),
+      textField('Name', 'name'),
       selectField('Level', 'level', [['CanNotDelete', 'CanNotDelete: no deletion'], ['ReadOnly', 'ReadOnly: no deletion or change']]),
       textField('Notes (optional)', 'notes', { required: false }),
     ],
     command: ({ name, level, notes }) =>
       cli('lock', 'create', name || 'NAME', scopeName(scope), '--level', level, notes && '--notes', notes),
-    run: ({ name, ...properties }) => arm(`${scope}/providers/${TYPE}/${name}`, { method: 'PUT', onlyNew: true, body: { properties } }),
+    request: ({ name, ...properties }) => armWrite('PUT', `${scope}/providers/${TYPE}`, name, { onlyNew: true, body: { properties } }),
   });
 }
 
@@ -53,6 +54,6 @@ function remove(lock) {
     verb: 'Remove',
     danger: true,
     command: () => cli('lock', 'delete', lock.name, scopeName(scopeOf(lock))),
-    run: () => arm(lock.id, { method: 'DELETE' }),
+    request: () => armWrite('DELETE', `${scopeOf(lock)}/providers/${TYPE}`, lock.name),
   });
 }

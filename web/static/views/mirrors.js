@@ -1,20 +1,19 @@
 import { ApiError, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
-import { h, valueOf } from '../lib/dom.js';
+import { h } from '../lib/dom.js';
 import { ago, parsePeriod, period } from '../lib/format.js';
-import { checkbox, field, fieldRow, optionalField, periodField, select, textArea, textField } from '../lib/forms.js';
+import { checkbox, fieldRow, optionalField, periodField, selectField, textArea, textField } from '../lib/forms.js';
 import { listCard } from '../lib/paging.js';
 import { imageAction } from '../lib/permissions.js';
 import { importView } from '../lib/progress.js';
 import { href, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, detail, empty, link, prose } from '../lib/widgets.js';
+import { perform, write } from '../lib/writes.js';
 import { imageNames } from './feeds.js';
 import { galleryHeader, loadGallery } from './gallery.js';
-import { createCommand, nameField, platformFields, putImage } from './image-actions.js';
+import { createImage } from './image-actions.js';
 
-const NEW_IMAGE = '';
-const MIN_INTERVAL = 60, MAX_INTERVAL = 90 * 86400; // seconds, as the cluster requires
 const MAX_WATCHED_IMPORTS = 10; // each takes a request per second
 
 /** @type {Record<string, Tone>} */
@@ -63,68 +62,50 @@ export default async function mirrorsView(name) {
         h('div.actions', {}, may('sync/action') && button('Check now', () => sync(mirror)),
           may('write') && button('Edit', () => edit(name, [], mirror)), may('delete') && button('Remove', () => remove(mirror), 'danger')),
       ],
-      actions: may('write') && button('New mirror', () => create(name, mirrors, can(imageAction('', 'write'))), 'primary'),
+      actions: may('write') && [
+        can(imageAction('', 'write')) && button('Mirror into a new image', () => createImage(name, (image) => edit(name, [image.name]))),
+        button('New mirror', () => create(name, mirrors), 'primary'),
+      ],
       whenEmpty: empty('No mirrors', 'A mirror imports each new build of a vendor’s image as a version.'),
     })],
   };
 }
 
-/** @param {string} gallery @param {Mirror[]} mirrors @param {boolean} mayCreateImage */
-async function create(gallery, mirrors, mayCreateImage) {
+/** @param {string} gallery @param {Mirror[]} mirrors */
+async function create(gallery, mirrors) {
   const images = (await imageNames(gallery)).filter((name) => !mirrors.some(({ image }) => image === name));
-  if (!images.length && !mayCreateImage) throw new Error('Ask an owner to create an image for the mirror. Each image can have one mirror.');
-  edit(gallery, mayCreateImage ? [NEW_IMAGE, ...images] : images);
-}
-
-/** A menu of images, with the fields of a new one while that is selected. @param {string[]} images */
-function imageFields(images) {
-  const definition = h('fieldset.fields', { 'aria-label': 'New image' }, nameField(), platformFields());
-  const choose = (/** @type {string} */ image) => ['hidden', 'disabled'].forEach((name) => definition.toggleAttribute(name, image !== NEW_IMAGE));
-  choose(images[0]);
-  const menu = select({ name: 'image', oninput: (event) => choose(valueOf(event.target)) }, images.map((name) => [name, name || 'Create a new image']));
-  return [field('Image', menu), definition];
+  if (!images.length) throw new Error('Each image can have one mirror. Create an image for this one first.');
+  edit(gallery, images);
 }
 
 /** @param {string} gallery @param {string[]} images to choose from @param {Mirror} [mirror] */
 function edit(gallery, images, mirror) {
-  /** The commands of the images that this dialog has created. They stay after a refusal, since others may use them. @type {Set<string>} */
-  const created = new Set();
   confirmAction({
     title: mirror ? `Edit the mirror of ${gallery}/${mirror.image}` : `New mirror in ${gallery}`,
     text: 'Versions are added with your rights and the image’s defaults. Both origins must be in the nodes’ imports.allow. ' +
       'In their paths, * matches any part of a name, and the highest match wins.',
     verb: 'Save',
     fields: [
-      !mirror && imageFields(images),
+      !mirror && selectField('Image', 'image', images),
       textField('URL of the disk image', 'url', { type: 'url', value: mirror?.url }),
       optionalField('URL of its checksum list', 'checksums', { type: 'url', value: mirror?.checksums, placeholder: 'https://…/SHA512SUMS' }),
       fieldRow(periodField('Check every', 'interval', { required: true, value: period(mirror?.intervalSeconds ?? 6 * 3600) }),
         optionalField('Name of the disk, in an archive', 'member', { value: mirror?.member })),
-      textArea('The vendor’s PGP public keys, to require a signature', 'keyring', mirror?.keyring),
+      textArea('The vendor’s PGP public keys, to require a signature', 'keyring', mirror?.keyring,
+        { 'required': Boolean(mirror?.keyring), 'data-unless': 'removeKeyring' }),
       Boolean(mirror?.keyring) && checkbox('Remove the keys and stop checking signatures', 'removeKeyring'),
     ],
-    command: (values) => {
-      const { image = mirror?.image, name, url, checksums, interval, member, keyring, removeKeyring } = values;
-      const command = cli('mirror', 'create', `${gallery}/${image || name || 'NAME'}`,
-        `--url=${url || 'URL'}`, checksums && `--checksums=${checksums}`, `--interval=${interval}`, member && `--member=${member}`,
-        removeKeyring ? '--remove-keyring' : keyring && '--keyring=vendor.asc',
-        Boolean(mirror?.location) && `--location=${mirror?.location}`);
-      return image === NEW_IMAGE ? `${createCommand(gallery, values)} && ${command}` : command;
-    },
-    run: async (values) => {
-      const { image, name, url, checksums, member, interval, keyring, removeKeyring } = values;
+    command: ({ image = mirror?.image, url, checksums, interval, member, keyring, removeKeyring }) => cli('mirror', 'create', `${gallery}/${image}`,
+      `--url=${url || 'URL'}`, checksums && `--checksums=${checksums}`, `--interval=${interval}`, member && `--member=${member}`,
+      removeKeyring ? '--remove-keyring' : keyring && '--keyring=vendor.asc', Boolean(mirror?.location) && `--location=${mirror?.location}`),
+    request: ({ image, url, checksums, member, interval, keyring, removeKeyring }) =>
+      write('PUT', mirrorPath(gallery, mirror?.image ?? image), { onlyNew: !mirror, body: { url, checksums, member, location: mirror?.location,
+        intervalSeconds: parsePeriod(interval), ...(removeKeyring ? { removeKeyring: true } : { keyring: keyring || undefined }) } }),
+    send: async ([planned]) => {
       if (mirror && settingsOf(await v1(mirrorPath(gallery, mirror.image))) !== settingsOf(mirror)) {
         throw new ApiError(412, 'The mirror has other settings now.');
       }
-      const intervalSeconds = parsePeriod(interval);
-      if (intervalSeconds < MIN_INTERVAL || intervalSeconds > MAX_INTERVAL) throw new Error('The interval must be between 1m and 90d.');
-      if (image === NEW_IMAGE && !created.has(createCommand(gallery, values))) {
-        await putImage(gallery, values);
-        created.add(createCommand(gallery, values));
-      }
-      const body = { url, checksums, member, ...(removeKeyring ? { removeKeyring: true } : { keyring: keyring?.trim() ? keyring : undefined }),
-        intervalSeconds, location: mirror?.location };
-      await v1(mirrorPath(gallery, mirror?.image ?? (image || name)), { method: 'PUT', body });
+      await perform(planned);
     },
   });
 }
@@ -133,10 +114,10 @@ function edit(gallery, images, mirror) {
 function sync({ gallery, image }) {
   confirmAction({
     title: `Check the source of ${gallery}/${image}`,
-    text: 'If it has a new build, that is imported as a version.',
     verb: 'Check now',
+    background: true,
     command: () => cli('mirror', 'sync', `${gallery}/${image}`),
-    run: () => v1(`${mirrorPath(gallery, image)}/sync`, { method: 'POST' }),
+    request: () => write('POST', `${mirrorPath(gallery, image)}/sync`),
   });
 }
 
@@ -144,10 +125,9 @@ function sync({ gallery, image }) {
 function remove({ gallery, image }) {
   confirmAction({
     title: `Remove the mirror of ${gallery}/${image}`,
-    text: 'The versions that it has imported remain.',
     verb: 'Remove',
     danger: true,
     command: () => cli('mirror', 'delete', `${gallery}/${image}`),
-    run: () => v1(mirrorPath(gallery, image), { method: 'DELETE' }),
+    request: () => write('DELETE', mirrorPath(gallery, image)),
   });
 }

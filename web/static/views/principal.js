@@ -8,9 +8,10 @@ import { permissions } from '../lib/permissions.js';
 import { href, navigate, param } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, empty, facts, heading, link, notAllowed, prose, table, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { federationCard, secretsCard } from './credentials.js';
 import { KINDS, PRINCIPALS, principalAddress } from './principals.js';
-import { scopeId, unassign } from './roles.js';
+import { unassign } from './roles.js';
 
 const ASSIGNMENTS = 'Microsoft.Authorization/roleAssignments';
 
@@ -65,10 +66,9 @@ function toggle({ id, name, disabled }) {
   const verb = disabled ? 'Enable' : 'Disable';
   confirmAction({
     title: `${verb} ${name}`,
-    text: !disabled && 'Its logins and tokens are refused until you enable it again.',
     verb,
     command: () => cli('acl', 'principal', verb.toLowerCase(), id),
-    run: () => v1(`/acl/principals/${id}`, { method: 'PATCH', body: { disabled: !disabled } }),
+    request: () => write('PATCH', `/acl/principals/${id}`, { body: { disabled: !disabled } }),
   });
 }
 
@@ -76,14 +76,11 @@ function toggle({ id, name, disabled }) {
 function remove({ id, name }) {
   confirmAction({
     title: `Delete ${name}`,
-    text: 'Its role assignments and credentials are deleted too. This cannot be undone.',
     verb: 'Delete',
     danger: true,
     command: () => cli('acl', 'principal', 'delete', id),
-    run: async () => {
-      await v1(`/acl/principals/${id}`, { method: 'DELETE' });
-      navigate(href('/settings'));
-    },
+    request: () => write('DELETE', `/acl/principals/${id}`),
+    done: () => navigate(href('/settings')),
   });
 }
 
@@ -103,19 +100,15 @@ async function rolesCard(principal, can) {
 async function assign({ id, name }) {
   /** @type {{name: string}[]} */
   const roles = await v1List('/acl/roles');
-  /** @param {string} text a scope as the dialog takes it */
-  const scopeOf = async (text) => {
-    if (!text || text.startsWith('/')) return text || `/subscriptions/${param('subscription')}`;
-    return scopeId(text);
-  };
+  const subscription = `/subscriptions/${param('subscription')}`;
   confirmAction({
     title: `Assign a role to ${name}`,
     text: 'The scope is GALLERY, GALLERY/IMAGE, GALLERY/IMAGE/CHANNEL, a resource id, or / for the whole cluster.',
     verb: 'Assign',
     fields: fieldRow(selectField('Role', 'role', roles.map((role) => role.name).sort(), 'Reader'),
       optionalField('Scope', 'scope', { placeholder: 'The selected subscription' })),
-    command: ({ role, scope }) => cli('acl', 'role', 'assign', role, id, '--scope', scope || `/subscriptions/${param('subscription')}`),
-    run: async ({ role, scope }) => v1('/acl/assignments', { method: 'POST', body: { principal: id, role, scope: await scopeOf(scope) } }),
+    command: ({ role, scope }) => cli('acl', 'role', 'assign', role, id, '--scope', scope || subscription),
+    request: ({ role, scope }) => write('POST', '/acl/assignments', { body: { principal: id, role, scope: scope || subscription } }),
   });
 }
 
@@ -128,14 +121,14 @@ function groupsCard({ id, name, tenant, groups: joined = [] }, groups, writes) {
     verb: 'Add',
     fields: selectField('Group', 'group', others.map((group) => [group.id, group.name])),
     command: ({ group }) => cli('acl', 'group', 'add', group, id),
-    run: ({ group }) => v1(path(group), { method: 'PUT' }),
+    request: ({ group }) => write('PUT', path(group)),
   });
   const leave = (/** @type {Principal} */ group) => confirmAction({
     title: `Remove ${name} from ${group.name}`,
     verb: 'Remove',
     danger: true,
     command: () => cli('acl', 'group', 'remove', group.id, id),
-    run: () => v1(path(group.id), { method: 'DELETE' }),
+    request: () => write('DELETE', path(group.id)),
   });
   const label = labels(groups);
   const rows = groups.filter((group) => joined.includes(group.id))

@@ -1,13 +1,13 @@
-import { v1, v1List } from '../lib/api.js';
+import { v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { fieldRow, moreOptions, optionalField, selectField, textField } from '../lib/forms.js';
 import { labels } from '../lib/labels.js';
-import { duplicateNotice } from '../lib/names.js';
 import { listCard } from '../lib/paging.js';
 import { href, navigate } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, detail, empty, link, prose, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { settingsView } from './settings.js';
 
 export const PRINCIPALS = 'Loggia.Identity/principals';
@@ -35,13 +35,12 @@ export default () => settingsView('Principals', `${PRINCIPALS}/read`, async (can
       h('div.prose.wrap', {}, link(principalAddress(id), label(id)), disabled && badge('warn', 'disabled')), KINDS[kind].label,
       [prose(clientId ? `Client id ${clientId}` : loginName ?? userName), issuer && detail(issuerRemoved ? 'its provider was removed' : `through ${issuer}`)], time(created),
     ],
-    actions: can(`${PRINCIPALS}/write`) && button('New principal', () => create(principals), 'primary'),
+    actions: can(`${PRINCIPALS}/write`) && button('New principal', create, 'primary'),
     whenEmpty: empty('No principals', 'Create a service principal for a pipeline, or a user for a person.'),
   });
 });
 
-/** @param {Principal[]} principals of the caller's tenant */
-function create(principals) {
+function create() {
   confirmAction({
     title: 'New principal',
     text: 'It has no rights until you assign a role to it, or to one of its groups.',
@@ -55,11 +54,7 @@ function create(principals) {
     command: ({ name, kind, userName, issuer, subject, tenant }) => cli('acl', 'principal', 'create', name || 'NAME', `--kind=${KINDS[kind].flag}`,
       kind === 'ServicePrincipal' && '--secret=false',
       ...Object.entries({ 'user-name': userName, issuer, subject, tenant }).map(([flag, text]) => text && `--${flag}=${text}`)),
-    preview: async ({ name, tenant }) => !tenant && duplicateNotice('principal', name, principals),
-    run: async (values) => {
-      /** @type {Principal} */
-      const { id } = await v1('/acl/principals', { method: 'POST', body: { ...values, tenant: values.tenant || undefined } });
-      navigate(principalAddress(id));
-    },
+    request: (values) => write('POST', '/acl/principals', { body: { ...values, tenant: values.tenant || undefined } }),
+    done: (/** @type {Principal} */ { id }) => navigate(principalAddress(id)),
   });
 }

@@ -1,36 +1,29 @@
 // Publishes a version from a local file or from a URL.
-import { list, regionNames, upload, v1 } from '../lib/api.js';
+import { list, regionNames, v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { byId, h } from '../lib/dom.js';
-import { bytes, count, duration, nameList, targetText } from '../lib/format.js';
-import { checkbox, fieldRow, fieldset, moreOptions, optionalField, selectField, textField } from '../lib/forms.js';
+import { bytes, duration, targetText } from '../lib/format.js';
+import { checkbox, fieldRow, fieldset, moreOptions, optionalField, selectField, textField, versionField } from '../lib/forms.js';
 import { pickedTargets, targetPicker, targetsFirst } from '../lib/pickers.js';
-import { href, navigate, resourcePath, versionPath } from '../lib/route.js';
+import { href, navigate, resourcePath } from '../lib/route.js';
 import { cli, session } from '../lib/session.js';
 import { changedTags, tagFlags, tagLines, tagsField } from '../lib/tags.js';
-import { bar, detail, notice } from '../lib/widgets.js';
+import { bar, detail } from '../lib/widgets.js';
+import { upload, write } from '../lib/writes.js';
 import { encryptionSets } from './image-actions.js';
 
 /** @typedef {Record<string, string>} Values */
-/** @typedef {{name: string, location: string, targets: Target[], encryptionSet?: string}} Plan */
-
-/** @param {Definition} image @returns {Promise<Version | undefined>} */
-async function newestVersion({ gallery, name }) {
-  /** @type {Page<VersionRow>} */
-  const { rows: [newest] } = await list('versions', { gallery, image: name, q: '', page: '' });
-  return newest && v1(versionPath(newest));
-}
-
-/** @param {Version} [previous] */
-const nextNumber = (previous) => previous?.name.replace(/\d+$/, (patch) => String(Number(patch) + 1)) ?? '1.0.0';
+/** @typedef {{name: string, location: string, targets: Target[], encryptionSet?: string, replacesImport?: string}} Plan */
 
 /** The form starts from the settings that the cluster would give the version. @param {Definition} image @param {'file' | 'url'} source */
 export async function publish(image, source) {
-  const [previous, names] = await Promise.all([newestVersion(image), regionNames()]);
+  /** @type {[VersionNumbers, string[]]} */
+  const [{ next, failedImports = {} }, names] =
+    await Promise.all([list('version-numbers', { gallery: image.gallery, image: image.name }), regionNames()]);
   const here = session.user?.region ?? '';
   /** @type {{location: string, targetRegions: Target[], encryptionSet?: string}} */
   const { location: home, targetRegions: targets, encryptionSet: set } =
-    await v1(`${resourcePath(image.gallery, image.name, nextNumber(previous))}/plan`, { method: 'POST', body: {} });
+    await v1(`${resourcePath(image.gallery, image.name, next)}/plan`, { method: 'POST', body: {}, harmless: true });
   const regions = targetsFirst(targets, names);
   const sets = await encryptionSets(set);
   const plaintextAllowed = !image.defaultEncryptionSet && !image.requireEncryption;
@@ -39,22 +32,24 @@ export async function publish(image, source) {
   const planOf = (values) => {
     const picked = pickedTargets(regions, values);
     const location = [home, here].find((region) => picked.some(({ name }) => name === region)) ?? picked[0]?.name;
-    return { name: values.name, location, targets: picked, encryptionSet: values.set || undefined };
+    return { name: values.version, location, targets: picked, encryptionSet: values.set || undefined,
+      replacesImport: failedImports[values.version] };
   };
   confirmAction({
     title: `${source === 'file' ? 'Upload' : 'Import'} a version of ${image.gallery}/${image.name}`,
     text: 'The file can be raw, qcow2, VHD, VHDX, VMDK, VDI or OVA, also compressed or in an archive.',
     verb: 'Publish',
+    background: source === 'url',
     fields: [
       source === 'file'
         ? textField('File', 'source', { type: 'file', id: 'publish-file' })
         : textField('URL (its origin must be in the nodes’ imports.allow)', 'source', { type: 'url', maxlength: 2048 }),
       fieldRow(
-        textField('Version', 'name', { value: nextNumber(previous), pattern: '\\d+\\.\\d+\\.\\d+', title: 'Three numbers, such as 1.2.0' }),
+        versionField(next),
         (sets.length > 0 || !plaintextAllowed) && selectField('Encryption set', 'set', plaintextAllowed ? [['', 'None'], ...sets] : sets, set)),
       fieldset('Regions', '', targetPicker(regions, targets)),
       moreOptions(
-        optionalField('Checksum of the file', 'checksum', { placeholder: 'sha256:HEX or sha512:HEX', pattern: 'sha(256|512):[0-9A-Fa-f]+' }),
+        optionalField('Checksum of the file', 'checksum', { placeholder: 'sha256:HEX or sha512:HEX' }),
         optionalField('Name of the disk, if an archive holds several', 'member'), tagsField(),
         checkbox('Exclude from latest', 'exclude'), checkbox('Take the bytes as a raw disk, whatever they look like (--as-is)', 'asIs')),
     ],
@@ -66,47 +61,36 @@ export async function publish(image, source) {
         values.checksum && `--checksum=${values.checksum}`, values.member && `--member=${values.member}`, ...tagFlags(values.tags),
         values.exclude && '--exclude-from-latest', values.asIs && '--as-is');
     },
-    preview: async (values) => previous && regressions(planOf(values), previous),
-    run: async (values, task) => {
-      const [plan, tags] = [planOf(values), changedTags(values.tags)];
+    request: (values) => {
+      const plan = planOf(values);
       if (!plan.location) throw new Error('Select at least one region.');
-      const path = resourcePath(image.gallery, image.name, plan.name);
-      await (source === 'file' ? sendFile(path, plan, values, task) : importURL(path, plan, values, tags));
-      navigate(href(path));
+      return (source === 'file' ? fileWrite : importWrite)(resourcePath(image.gallery, image.name, plan.name), plan, values);
     },
+    send: source === 'file' ? sendFile : undefined,
+    done: (_, { version }) => navigate(href(resourcePath(image.gallery, image.name, version))),
   });
 }
 
-/** Warns of what the new version lacks. @param {Plan} plan @param {Version} previous */
-function regressions({ targets, encryptionSet }, previous) {
-  const missing = previous.targetRegions.map(({ name }) => name).filter((name) => !targets.some((target) => target.name === name));
-  const dataDisks = (previous.disks?.length ?? 1) - 1;
-  const lines = [
-    missing.length > 0 && `It will not be in ${nameList(missing)}.`,
-    previous.encrypted && !encryptionSet && 'It will not be encrypted.',
-    dataDisks > 0 && `It will lack the ${count(dataDisks, 'data disk')}, unless the file is an OVA. The CLI can add them with --data-disk.`,
-  ].filter(Boolean);
-  return lines.length > 0 && notice('warn', `This version differs from ${previous.name}`, lines.map((line) => h('div', {}, line)));
-}
-
-/** @param {string} path @param {Plan} plan @param {Values} values @param {Values} [tags] */
-function importURL(path, { location, targets, encryptionSet }, { source, checksum, member, asIs, exclude }, tags) {
+/** @param {string} path @param {Plan} plan @param {Values} values */
+function importWrite(path, { location, targets, encryptionSet, replacesImport }, { source, checksum, member, asIs, exclude, tags }) {
   const imports = [{ lun: -1, uri: source, checksum, member, asIs: Boolean(asIs) }];
-  return v1(path, { method: 'PUT', onlyNew: true,
-    body: { location, targetRegions: targets, encryptionSet, excludeFromLatest: Boolean(exclude), tags, imports } });
+  return write('PUT', path, { onlyNew: true, body: { location, targetRegions: targets, encryptionSet,
+    excludeFromLatest: Boolean(exclude), tags: changedTags(tags), imports, replacesImport } });
 }
 
-/** @param {string} path @param {Plan} plan @param {Values} values @param {import('../lib/dialog.js').Task} task */
-function sendFile(path, { location, targets, encryptionSet }, { checksum, member, asIs, exclude, tags }, { report, signal }) {
+/** @param {string} path @param {Plan} plan @param {Values} values */
+function fileWrite(path, { location, targets, encryptionSet, replacesImport }, { checksum, member, asIs, exclude, tags }) {
+  return write('PUT', `${path}/file`, { params: { location, regions: targets.map(targetText).join(','), encryptionSet, checksum, member,
+    ignoreDefaults: encryptionSet ? '' : 'true', asIs: asIs && 'true', excludeFromLatest: exclude && 'true', tag: tagLines(tags), replacesImport } });
+}
+
+/** @param {import('../lib/writes.js').Write[]} writes @param {import('../lib/dialog.js').Task} task */
+function sendFile([planned], { report, signal }) {
   const [file] = /** @type {HTMLInputElement} */ (byId('publish-file')).files ?? [];
-  const settings = { location, regions: targets.map(targetText).join(','), encryptionSet, checksum, member,
-    ignoreDefaults: !encryptionSet && 'true', asIs: asIs && 'true', excludeFromLatest: exclude && 'true' };
-  const query = new URLSearchParams(Object.entries(settings).flatMap(([name, value]) => (value ? [[name, value]] : [])));
-  tagLines(tags).forEach((tag) => query.append('tag', tag));
   const started = Date.now();
   const onProgress = (/** @type {number} */ sent) => report(uploadProgress(sent, file.size, (Date.now() - started) / 1000));
   onProgress(0);
-  return upload(`${path}/file`, query, file, onProgress, signal);
+  return upload(planned, file, onProgress, signal);
 }
 
 /** @param {number} sent @param {number} total @param {number} seconds */

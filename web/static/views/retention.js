@@ -1,16 +1,11 @@
-import { v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
-import { h } from '../lib/dom.js';
 import { count, parsePeriod, period } from '../lib/format.js';
 import { fieldRow, optionalField, periodField } from '../lib/forms.js';
 import { imageAction } from '../lib/permissions.js';
 import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { badge, button, card, detail, empty, facts, notice, prose, table } from '../lib/widgets.js';
-
-const PREVIEW_ROWS = 100;
-/** @type {Record<string, Tone>} */
-const TONES = { keep: 'ok', shrink: 'warn', delete: 'bad' };
+import { button, card, empty, facts, notice } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 
 /** @param {RetentionPolicy} policy */
 export function retentionText({ keep, maxVersions, maxAgeSeconds }) {
@@ -70,7 +65,7 @@ function edit(image, policy) {
   const { keep, maxVersions, maxAgeSeconds, keepUsedSeconds } = policy;
   confirmAction({
     title: `Edit the retention of ${image.gallery}/${image.name}`,
-    text: 'An empty field turns its rule off. The policy applies as soon as you save it.',
+    text: 'An empty field turns its rule off.',
     verb: 'Save',
     fields: [
       fieldRow(optionalField('Newest versions to keep in all regions', 'keep', { type: 'number', min: 0, value: keep || '' }),
@@ -78,37 +73,21 @@ function edit(image, policy) {
       fieldRow(periodField('Delete versions older than', 'maxAge', { placeholder: 'such as 90d', value: maxAgeSeconds ? period(maxAgeSeconds) : '' }),
         periodField('Spare versions downloaded within', 'keepUsed', { placeholder: 'such as 30d', value: keepUsedSeconds ? period(keepUsedSeconds) : '' })),
       optionalField('Spare what a channel has served within', 'keepReleased', { placeholder: 'such as stable=365d', value: releasePeriods(policy),
-        pattern: '[a-z0-9\\-]+=\\d{1,9}[dhms](, ?[a-z0-9\\-]+=\\d{1,9}[dhms])*', title: 'Channels and periods, such as stable=365d,lts=3650d' }),
+        pattern: '[^=,]+=\\d{1,9}[dhms](,[^=,]+=\\d{1,9}[dhms])*', title: 'Channels and periods, such as stable=365d,lts=3650d' }),
     ],
     command: (values) => cli('retention', 'set', `${image.gallery}/${image.name}`, `--keep=${values.keep || 0}`,
       `--max-versions=${values.maxVersions || 0}`, `--max-age=${values.maxAge || 0}`, `--keep-used=${values.keepUsed || 0}`,
       releasedFlag(values, policy)),
-    preview: async (values) => preview(await v1(`${retentionPath(image)}/preview`, { method: 'POST', body: policyOf(values, policy) })),
-    run: (values) => v1(retentionPath(image), { method: 'PUT', etag: image.etag, body: policyOf(values, policy) }),
+    request: (values) => write('PUT', retentionPath(image), { etag: image.etag, body: policyOf(values, policy) }),
   });
-}
-
-/** @param {{versions?: RetentionDecision[]}} retention */
-function preview({ versions }) {
-  const all = versions ?? [];
-  const [kept, shrunk, deleted] = Object.keys(TONES).map((action) => all.filter((decision) => decision.action === action).length);
-  const waiting = all.filter((decision) => decision.blocked).length;
-  const shown = all.length > PREVIEW_ROWS ? all.filter(({ action, blocked }) => action !== 'keep' || blocked) : all;
-  return h('div.stack', {},
-    notice(deleted ? 'warn' : 'info', `Keeps ${kept}, shrinks ${shrunk} and deletes ${count(deleted, 'version')}`),
-    waiting > 0 && notice('warn', `Blocked for ${count(waiting, 'version')}`, 'The policy shrinks or deletes them once the reason below ends.'),
-    shown.length > 0 && h('div.picker', {}, table('Preview', ['Version', 'Action', 'Reason'], shown.slice(0, PREVIEW_ROWS)
-      .map(({ version, action, reason }) => [version, badge(TONES[action], action), prose(reason)]))),
-    all.length > PREVIEW_ROWS && detail(`The list has only the newest ${PREVIEW_ROWS} versions that change.`));
 }
 
 /** @param {Definition} image */
 function turnOff(image) {
   confirmAction({
     title: `Turn off the retention of ${image.gallery}/${image.name}`,
-    text: 'Versions that were shrunk stay in their home region.',
     verb: 'Turn off',
     command: () => cli('retention', 'remove', `${image.gallery}/${image.name}`),
-    run: () => v1(retentionPath(image), { method: 'DELETE' }),
+    request: () => write('DELETE', retentionPath(image)),
   });
 }

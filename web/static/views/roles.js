@@ -1,12 +1,12 @@
-import { armList, list, v1 } from '../lib/api.js';
+import { armList, list } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { scopeName } from '../lib/format.js';
 import { optionalField, selectField, textField } from '../lib/forms.js';
 import { directory, labels, scopeLabel } from '../lib/labels.js';
-import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, empty, notAllowed, pager, table } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 
 const TYPE = 'Microsoft.Authorization/roleAssignments';
 
@@ -35,22 +35,12 @@ async function assign({ id, name }) {
     fields: [
       textField('Principal (user name, client id or object id)', 'principal'),
       selectField('Role', 'role', roles.map((role) => role.properties.roleName).sort(), 'Reader'),
-      optionalField('Only on IMAGE or IMAGE/CHANNEL', 'within', { placeholder: 'The whole gallery', pattern: '[^\\/]+(\\/[^\\/]+)?' }),
+      optionalField('Only on IMAGE or IMAGE/CHANNEL', 'within', { placeholder: 'The whole gallery' }),
     ],
     command: ({ role, principal, within }) => cli('acl', 'role', 'assign', role, principal || 'PRINCIPAL', '--scope', within ? `${name}/${within}` : id),
-    run: async ({ role, principal, within }) =>
-      v1('/acl/assignments', { method: 'POST', body: { role, principal, scope: within ? await scopeId(`${name}/${within}`) : id } }),
+    request: ({ role, principal, within }) =>
+      write('POST', '/acl/assignments', { body: { role, principal, scope: within ? `${name}/${within}` : id } }),
   });
-}
-
-/** The ARM id of an existing resource. @param {string} name GALLERY[/IMAGE[/CHANNEL or VERSION]] @returns {Promise<string>} */
-export async function scopeId(name) {
-  const parts = name.split('/');
-  const [gallery, image, last] = parts;
-  if (parts.length > 3 || parts.includes('')) throw new Error(`The scope ${name} must be GALLERY, GALLERY/IMAGE or GALLERY/IMAGE/CHANNEL.`);
-  if (!last || /^\d/.test(last)) return (await v1(resourcePath(...parts))).id;
-  await v1(`${resourcePath(gallery, image)}/channels/${encodeURIComponent(last)}`); // fails for a typo
-  return `${(await v1(resourcePath(gallery, image))).id}/channels/${last}`;
 }
 
 /** @param {Assignment} assignment */
@@ -60,6 +50,6 @@ export function unassign({ id, role, name, principal, scope }) {
     verb: 'Remove',
     danger: true,
     command: () => cli('acl', 'role', 'unassign', id),
-    run: () => v1(`/acl/assignments/${id}`, { method: 'DELETE' }),
+    request: () => write('DELETE', `/acl/assignments/${id}`),
   });
 }

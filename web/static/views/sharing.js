@@ -7,6 +7,7 @@ import { directory, labels, ownSubscriptions } from '../lib/labels.js';
 import { href, param, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, empty, externalLink, facts, link, notice, table } from '../lib/widgets.js';
+import { armWrite } from '../lib/writes.js';
 
 /** @type {Record<string, {label: string, flag: string}>} */
 const RECIPIENTS = {
@@ -56,20 +57,19 @@ function feedsNotice(gallery, feeds) {
 }
 
 /** @param {Gallery} gallery @param {string} operationType */
-const share = (gallery, operationType, body = {}) => arm(`${gallery.id}/share`, { method: 'POST', body: { operationType, ...body } });
+const share = (gallery, operationType, body = {}) => armWrite('POST', gallery.id, 'share', { body: { operationType, ...body } });
 
 /** @param {Gallery} gallery */
 function addRecipient(gallery) {
   confirmAction({
     title: `Share ${gallery.name}`,
-    text: 'The recipient can list and download the images of this gallery.',
     verb: 'Share',
     fields: [
-      selectField('Share with', 'type', Object.entries(RECIPIENTS).map(([type, { label }]) => [type, label])),
-      textField('Recipient id', 'id'),
+      textField('Subscription or tenant (name or id)', 'recipient'),
+      selectField('Kind', 'type', [['', 'Whichever has this name or id'], ['Subscriptions', 'Subscription'], ['AADTenants', 'Tenant']]),
     ],
-    command: ({ type, id }) => cli('share', 'add', gallery.name, RECIPIENTS[type].flag, id || 'ID'),
-    run: ({ type, id }) => share(gallery, 'Add', { groups: [{ type, ids: [id] }] }),
+    command: ({ recipient, type }) => cli('share', 'add', gallery.name, type && RECIPIENTS[type].flag, recipient || 'RECIPIENT'),
+    request: ({ recipient, type }) => share(gallery, 'Add', { groups: [{ type: type || undefined, ids: [recipient] }] }),
   });
 }
 
@@ -80,7 +80,7 @@ function removeRecipient(gallery, type, id) {
     verb: 'Remove',
     danger: true,
     command: () => cli('share', 'remove', gallery.name, RECIPIENTS[type].flag, id),
-    run: () => share(gallery, 'Remove', { groups: [{ type, ids: [id] }] }),
+    request: () => share(gallery, 'Remove', { groups: [{ type, ids: [id] }] }),
   });
 }
 
@@ -98,7 +98,7 @@ function makePublic(gallery, stored) {
     ],
     command: (info) => cli('share', 'community', gallery.name, '--prefix', info.publicNamePrefix || 'PREFIX',
       '--publisher-email', info.publisherContact || 'EMAIL', '--publisher-url', info.publisherUri || 'URL', '--eula', info.eula || 'TEXT'),
-    run: (communityGalleryInfo) => share(gallery, 'EnableCommunity', { communityGalleryInfo }),
+    request: (communityGalleryInfo) => share(gallery, 'EnableCommunity', { communityGalleryInfo }),
   });
 }
 
@@ -106,11 +106,9 @@ function makePublic(gallery, stored) {
 function reset(gallery, feeds) {
   confirmAction({
     title: `Stop sharing ${gallery.name}`,
-    text: 'All recipients lose access, and a public name is lost for good. Role assignments are kept.',
-    fields: feeds.length > 0 && notice('warn', 'Feeds keep serving the gallery', `Delete ${nameList(feeds.map(({ name }) => name))} to end that access.`),
     verb: 'Stop sharing',
     danger: true,
     command: () => cli('share', 'reset', gallery.name, feeds.some(({ anonymous }) => anonymous) && '--keep-feeds'),
-    run: () => share(gallery, 'Reset'),
+    request: () => share(gallery, 'Reset'),
   });
 }

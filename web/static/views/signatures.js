@@ -1,4 +1,3 @@
-import { v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { versionName } from '../lib/format.js';
@@ -6,6 +5,7 @@ import { versionAction } from '../lib/permissions.js';
 import { versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { button, card, copyable, detail, empty, prose, table, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 
 /** @param {Version} version @param {Signature[]} signatures @param {Can} can */
 export function signaturesCard(version, signatures, can) {
@@ -25,10 +25,9 @@ export function signaturesCard(version, signatures, can) {
 function remove(version, { id }) {
   confirmAction({
     title: `Remove a signature of ${versionName(version)}`,
-    text: 'Clients that verify with this key will refuse the version.',
     verb: 'Remove',
     danger: true,
     command: () => cli('signature', 'delete', versionName(version), id),
-    run: () => v1(`${versionPath(version)}/signatures/${encodeURIComponent(id)}`, { method: 'DELETE' }),
+    request: () => write('DELETE', `${versionPath(version)}/signatures/${encodeURIComponent(id)}`),
   });
 }

@@ -1,13 +1,12 @@
-import { v1, v1List } from '../lib/api.js';
+import { v1List } from '../lib/api.js';
 import { confirmAction, shownOnce } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { parsePeriod } from '../lib/format.js';
 import { periodField, selectField, textField } from '../lib/forms.js';
 import { labels } from '../lib/labels.js';
-import { duplicateNotice } from '../lib/names.js';
 import { listCard } from '../lib/paging.js';
 import { cli, session } from '../lib/session.js';
 import { badge, button, empty, prose, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { settingsView } from './settings.js';
 
 const TYPE = 'Loggia.Identity/tokens';
@@ -28,13 +27,13 @@ export default () => settingsView('Tokens', `${TYPE}/read`, async (can) => {
       prose(actsAs(token)), time(token.created), token.expires ? time(token.expires) : 'Never',
       can(`${TYPE}/delete`) && button('Revoke', () => revoke(token), 'danger'),
     ],
-    actions: can(`${TYPE}/write`) && button('New token', () => create(principals, tokens), 'primary'),
+    actions: can(`${TYPE}/write`) && button('New token', () => create(principals), 'primary'),
     whenEmpty: empty('No tokens', 'A token lets a script or a person act as a principal.'),
   });
 });
 
-/** @param {Principal[]} principals @param {Token[]} tokens */
-function create(principals, tokens) {
+/** @param {Principal[]} principals */
+function create(principals) {
   /** @type {[string, string][]} */
   const others = principals.filter(({ kind, disabled }) => kind !== 'Group' && !disabled).map(({ id, name }) => [id, name]);
   confirmAction({
@@ -47,13 +46,8 @@ function create(principals, tokens) {
       periodField('Lifetime (empty: does not expire)', 'ttl', { value: '30d' }),
     ],
     command: ({ name, principal, ttl }) => cli('token', 'create', name || 'NAME', principal && `--principal=${principal}`, ttl && `--ttl=${ttl}`),
-    preview: async ({ name }) => duplicateNotice('token', name, tokens),
-    run: async ({ name, principal, ttl }) => {
-      /** @type {Token} */
-      const { secret } = await v1('/tokens', { method: 'POST',
-        body: { name, principal: principal || undefined, ttl: ttl ? `${parsePeriod(ttl)}s` : undefined } });
-      return shownOnce({ Token: secret });
-    },
+    request: ({ name, principal, ttl }) => write('POST', '/tokens', { body: { name, principal: principal || undefined, ttl: ttl || undefined } }),
+    done: (/** @type {Token} */ { secret }) => shownOnce({ Token: secret }),
   });
 }
 
@@ -61,10 +55,9 @@ function create(principals, tokens) {
 function revoke({ id, name }) {
   confirmAction({
     title: `Revoke the token ${name}`,
-    text: 'Scripts and console sessions that use it stop working, possibly including this one.',
     verb: 'Revoke',
     danger: true,
     command: () => cli('token', 'delete', id),
-    run: () => v1(`/tokens/${id}`, { method: 'DELETE' }),
+    request: () => write('DELETE', `/tokens/${id}`),
   });
 }

@@ -1,17 +1,15 @@
-import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { cliName, diskName, versionName } from '../lib/format.js';
 import { checkbox, selectField, textField } from '../lib/forms.js';
 import { imageAction, versionAction } from '../lib/permissions.js';
-import { resourcePath, versionPath } from '../lib/route.js';
+import { versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
-import { button, copyable, detail, errorNotice, notice, time, warnings } from '../lib/widgets.js';
-import { holdersNotice } from './holders.js';
+import { button, copyable, detail, notice, time } from '../lib/widgets.js';
+import { write } from '../lib/writes.js';
 import { changedEndOfLife, endOfLifeField, endOfLifeFlag } from './image-actions.js';
 import { exclusions } from './version-badges.js';
-import { abortNotice } from './rollout-actions.js';
 
 /** @param {Version} version @param {Replica[]} replicas @param {Can} can */
 export function versionActions(version, replicas, can) {
@@ -38,12 +36,10 @@ export function versionActions(version, replicas, can) {
 function steer(version, verb) {
   confirmAction({
     title: `${verb} replication of ${versionName(version)}`,
-    text: 'Data that has already arrived is kept.',
     verb,
     fields: selectField('Region', 'region', [['', 'All regions'], ...version.targetRegions.map((target) => target.name)]),
     command: ({ region }) => cli(verb.toLowerCase(), versionName(version), region && `--region=${region}`),
-    run: ({ region }) =>
-      v1(`${versionPath(version)}/${verb.toLowerCase()}`, { method: 'POST', body: { regions: region ? [region] : [] } }),
+    request: ({ region }) => write('POST', `${versionPath(version)}/${verb.toLowerCase()}`, { body: { regions: region ? [region] : [] } }),
   });
 }
 
@@ -51,15 +47,10 @@ function steer(version, verb) {
 function setExclusion(version, exclude) {
   confirmAction({
     title: exclude ? `Exclude ${versionName(version)} from latest` : `Include ${versionName(version)} in latest`,
-    text: 'In each region, latest is the highest complete version that is not excluded. This applies to all regions.',
+    text: 'In each region, latest is the highest complete version that is not excluded.',
     verb: exclude ? 'Exclude' : 'Include',
     command: () => cli('version', 'update', versionName(version), `--exclude-from-latest=${exclude}`),
-    preview: async () => {
-      /** @type {Estimate} */
-      const estimate = await v1(`${versionPath(version)}/estimate`, { method: 'POST', body: { excludeFromLatest: exclude } });
-      return warnings(estimate.warnings);
-    },
-    run: () => v1(versionPath(version), { method: 'PATCH', body: { excludeFromLatest: exclude } }),
+    request: () => write('PATCH', versionPath(version), { body: { excludeFromLatest: exclude } }),
   });
 }
 
@@ -74,48 +65,25 @@ function editVersion(version) {
     ],
     command: ({ tags, endOfLife, block }) => cli('version', 'update', versionName(version), ...tagFlags(tags, version.tags),
       endOfLifeFlag(endOfLife, version.endOfLifeDate), `--block-deletion-before-end-of-life=${Boolean(block)}`),
-    run: ({ tags, endOfLife, block }) => v1(versionPath(version), { method: 'PATCH', etag: version.etag, body: {
+    request: ({ tags, endOfLife, block }) => write('PATCH', versionPath(version), { etag: version.etag, body: {
       tags: changedTags(tags, version.tags), endOfLifeDate: changedEndOfLife(endOfLife, version.endOfLifeDate),
       blockDeletionBeforeEndOfLife: Boolean(block),
     } }),
   });
 }
 
-/** @param {{alias: string, version: string, regions: string[], warning?: string}[]} all */
-const fallbackNotice = (all) => all.length > 0 && [
-  notice('info', all.map(({ alias, version, regions }) => `${alias} falls back to ${version} in ${regions.join(', ')}.`).join(' ')),
-  all.map(({ warning }) => warning && notice('warn', 'Warning', warning)),
-];
-
-/** A role on the version alone does not read channels. @param {Version} version */
-async function abortedRollouts({ gallery, image, name }) {
-  /** @type {Channel[] | undefined} */
-  const channels = await v1List(`${resourcePath(gallery, image)}/channels`).catch(() => undefined);
-  return channels?.map((channel) => channel.rollout?.version === name && abortNotice(channel, 'Undoing the revocation does not resume it.')) ??
-    notice('warn', 'This aborts any rollout of the version');
-}
-
 /** @param {Version} version */
-async function revoke(version) {
-  const [aborted, fallbacks, lost, held] = await Promise.all([
-    abortedRollouts(version),
-    v1List(`${versionPath(version)}/fallbacks`).then(fallbackNotice),
-    v1List(`${versionPath(version)}/impact`).then(warnings),
-    holdersNotice(version, 'Each agent withdraws it at its next contact. Running VMs are not stopped.').catch(errorNotice),
-  ]);
+function revoke(version) {
   confirmAction({
     title: `Revoke ${versionName(version)}`,
-    text: 'All new downloads are refused, and latest and channels move back. The data is kept, and you can undo this.',
     verb: 'Revoke',
     danger: true,
-    fields: [aborted, fallbacks, lost, held, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
+    fields: textField('Reason (everyone who tries to download it sees this)', 'reason'),
     command: ({ reason }) => cli('version', 'revoke', versionName(version), `--reason=${reason || 'TEXT'}`),
-    run: async (body) => {
-      /** @type {{unconfirmedRegions?: string[]}} */
-      const { unconfirmedRegions } = await v1(`${versionPath(version)}/revocation`, { method: 'PUT', body });
-      return unconfirmedRegions && notice('warn', `Revoked, but ${unconfirmedRegions.join(', ')} did not confirm`,
-        'A region may still serve the version until it reconnects, or until the staleness limit of the gallery has passed.');
-    },
+    request: (body) => write('PUT', `${versionPath(version)}/revocation`, { body }),
+    done: (/** @type {{unconfirmedRegions?: string[]}} */ { unconfirmedRegions }) =>
+      unconfirmedRegions && notice('warn', `Revoked, but ${unconfirmedRegions.join(', ')} did not confirm`,
+        'A region may still serve the version until it reconnects, or until the staleness limit of the gallery has passed.'),
   });
 }
 
@@ -123,10 +91,9 @@ async function revoke(version) {
 function undoRevocation(version) {
   confirmAction({
     title: `Undo the revocation of ${versionName(version)}`,
-    text: 'The version can be downloaded again. Latest and channels may return to it.',
     verb: 'Undo revocation',
     command: () => cli('version', 'revoke', versionName(version), '--undo'),
-    run: () => v1(`${versionPath(version)}/revocation`, { method: 'DELETE' }),
+    request: () => write('DELETE', `${versionPath(version)}/revocation`),
   });
 }
 
@@ -143,11 +110,8 @@ export function createDownloadURL(version, { lun }) {
       selectField('Valid for', 'hours', [['1', '1 hour'], ['24', '1 day'], ['168', '7 days']]),
     ],
     command: ({ format, hours }) => cli('url', cliName(version), '--disk', disk, '--format', format, '--ttl', `${hours}h`),
-    run: async ({ format, hours }) => {
-      /** @type {{url: string, file: string, expires: string}} */
-      const { url, file, expires } =
-        await v1(`${versionPath(version)}/urls`, { method: 'POST', body: { disk, format, ttlSeconds: Number(hours) * 3600 } });
-      return h('div', {}, detail(h('a', { href: url, download: file }, `Download ${file}`), ' until ', time(expires)), copyable(url));
-    },
+    request: ({ format, hours }) => write('POST', `${versionPath(version)}/urls`, { body: { disk, format, ttlSeconds: Number(hours) * 3600 } }),
+    done: (/** @type {{url: string, file: string, expires: string}} */ { url, file, expires }) =>
+      h('div', {}, detail(h('a', { href: url, download: file }, `Download ${file}`), ' until ', time(expires)), copyable(url)),
   });
 }

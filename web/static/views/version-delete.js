@@ -1,73 +1,59 @@
-import { ApiError, v1, v1List } from '../lib/api.js';
+import { ApiError } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { count, nameList, versionName } from '../lib/format.js';
+import { count, versionName } from '../lib/format.js';
 import { href, navigate, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { bar, detail, notice, warnings } from '../lib/widgets.js';
-import { holdersNotice, KEPT_ON_HOSTS, selectionHoldersNotice } from './holders.js';
-
-/** @param {string} name of the gallery */
-async function permanence(name) {
-  /** @type {Gallery | undefined} */
-  const gallery = await v1(resourcePath(name)).catch(() => undefined); // the role may not cover the gallery
-  return gallery?.softDelete
-    ? notice('info', 'Soft delete is on', 'You can restore deleted versions on the page of their image until they expire.')
-    : notice('bad', gallery ? 'This cannot be undone' : 'This cannot be undone unless the gallery has soft delete');
-}
+import { bar, detail, notice } from '../lib/widgets.js';
+import { perform, write } from '../lib/writes.js';
 
 /** @param {Version} version */
-export async function deleteVersion(version) {
+export function deleteVersion(version) {
   confirmAction({
     title: `Delete ${versionName(version)}`,
-    text: 'The version is deleted in all regions.',
-    fields: await permanence(version.gallery),
     verb: 'Delete',
     danger: true,
     command: () => cli('version', 'delete', versionName(version)),
-    preview: () => Promise.all([v1List(`${versionPath(version)}/impact`).then(warnings), holdersNotice(version, KEPT_ON_HOSTS)]),
-    run: async () => {
-      await v1(versionPath(version), { method: 'DELETE', etag: version.etag });
-      navigate(href(resourcePath(version.gallery, version.image)));
-    },
+    request: () => write('DELETE', versionPath(version), { etag: version.etag }),
+    done: () => navigate(href(resourcePath(version.gallery, version.image))),
   });
 }
 
 /**
  * Deletes one version after the other, and continues past those that the server refuses.
- * @param {Definition} image @param {string[]} names @param {VersionPage} page @param {(name: string) => void} onDeleted
+ * @param {Definition} image @param {string[]} names @param {(name: string) => void} onDeleted
  */
-export async function deleteVersions(image, names, { aliases = [] }, onDeleted) {
+export function deleteVersions(image, names, onDeleted) {
   names.sort((a, b) => a.localeCompare(b, 'en', { numeric: true })); // oldest first, so that latest moves only once
-  const onChannel = (/** @type {string} */ version) => aliases.some((alias) => alias.version === version && alias.name !== 'latest');
-  const affected = aliases.filter(({ name, version }) => names.includes(version) && !(name === 'latest' && onChannel(version)));
-  const inUse = affected.map(({ name, version, regions }) => h('div', {},
-    name === 'latest'
-      ? `${version} is latest in ${count(regions, 'region')}. There, latest moves to an older version, or to none if none is left.`
-      : `${version} is on the channel ${name}, so it will be kept.`));
+  const writes = names.map((name) => write('DELETE', resourcePath(image.gallery, image.name, name)));
   confirmAction({
     title: `Delete ${count(names.length, 'version')} of ${image.gallery}/${image.name}`,
-    text: `${nameList(names, 30)} will be deleted in all regions.`,
-    fields: [await permanence(image.gallery), inUse.length > 0 && notice('warn', 'Some are in use', inUse)],
     verb: 'Delete',
     danger: true,
     command: () => `for v in ${names.join(' ')}; do ${cli('version', 'delete')} ${image.gallery}/${image.name}/"$v"; done`,
-    preview: () => selectionHoldersNotice(image, names),
-    run: async (_, { report, signal }) => {
-      const refused = [];
+    request: () => writes,
+    send: async (accepted, { report, signal }) => {
+      const kept = [];
       for (const [i, name] of names.entries()) {
         signal.throwIfAborted();
         report([bar('info', 'Deletion progress', i / names.length), detail(`Deleting ${name}`)]);
-        try {
-          await v1(resourcePath(image.gallery, image.name, name), { method: 'DELETE' });
-          onDeleted(name);
-        } catch (error) {
-          if (!(error instanceof ApiError) || ![403, 404, 409].includes(error.status)) throw error;
-          if (error.status === 404) onDeleted(name); // by someone else
-          else refused.push(h('div', {}, h('strong', {}, name), `: ${error.message}`));
-        }
+        const refusal = accepted.includes(writes[i]) ? await refusalOf(writes[i]) : 'The preview has refused it.';
+        if (refusal) kept.push(h('div', {}, h('strong', {}, name), `: ${refusal}`));
+        else onDeleted(name);
       }
-      return refused.length > 0 && notice('warn', `Deleted ${names.length - refused.length}, kept ${refused.length}`, refused);
+      return kept;
     },
+    done: (kept) => kept.length > 0 && notice('warn', `Deleted ${names.length - kept.length}, kept ${kept.length}`, kept),
   });
+}
+
+/** Sends a deletion, and returns why the version stays, if it does. @param {import('../lib/writes.js').Write} deletion */
+async function refusalOf(deletion) {
+  try {
+    await perform(deletion);
+    return '';
+  } catch (error) {
+    if (!(error instanceof ApiError) || ![403, 404, 409].includes(error.status)) throw error;
+    return error.status === 404 ? '' : error.message; // someone else has deleted it
+  }
 }
