@@ -36,7 +36,7 @@ func TestLocksAtEveryScope(t *testing.T) {
 				&command.GroupDelete{Ref: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}},
 				&command.SubscriptionDelete{ID: sub},
 			} {
-				if err := r.refuse(gallery.ErrLocked, c); !strings.Contains(err.Message, scope) {
+				if err := r.refuse(gallery.ErrLocked, c); !strings.Contains(err.Message, " on "+gallery.DescribeScope(scope)+";") {
 					t.Errorf("the error does not name %s: %v", scope, err)
 				}
 			}

@@ -160,7 +160,7 @@ func ask(h http.Handler, token string, pattern string) *httptest.ResponseRecorde
 var authorizedByHandler = []string{
 	"GET /v1/feeds", "POST /v1/feeds", "GET /v1/feeds/{feed}", "POST /v1/feeds/{feed}/rotate", "DELETE /v1/feeds/{feed}",
 	"GET /v1/hosts", "GET /v1/rollouts", "GET /v1/wave-rollouts", "POST /v1/agent/sync",
-	"GET /v1/mirrors", "DELETE /v1/acl/assignments",
+	"GET /v1/mirrors", "DELETE /v1/acl/assignments", "POST /v1/dry-runs",
 	"GET /v1/catalog/{kind}", "GET /v1/activity", "GET /v1/requests/{id}",
 	"POST /v1/uploads", "POST /v1/uploads/{id}/open", "GET /v1/acl/me", "POST /v1/acl/assignments", "DELETE /v1/acl/assignments/{id}"}
 

@@ -3,6 +3,7 @@ package root
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,9 +34,6 @@ func addDryRun(ui *output.Printer, cmd *cobra.Command) {
 		return
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, output.DryRunHelp)
-	if cmd.Flags().Lookup("secret") != nil && cmd.Name() == "create" { // that is a second write
-		cmd.MarkFlagsMutuallyExclusive("dry-run", "secret")
-	}
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*dryRun {
@@ -48,6 +46,9 @@ func addDryRun(ui *output.Printer, cmd *cobra.Command) {
 		})
 		if err != nil {
 			return err
+		}
+		if withSecret, _ := cmd.Flags().GetBool("secret"); withSecret && strings.EqualFold(cmd.Flag("kind").Value.String(), "service") {
+			result.Warnings = append(result.Warnings, "the command then adds a client secret, which this dry run does not cover")
 		}
 		ui.PrintDryRun(result)
 		if len(result.Effects) == 0 { // the command has found nothing to write, and has printed its usual result

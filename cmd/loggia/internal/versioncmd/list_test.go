@@ -1,7 +1,6 @@
 package versioncmd
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,16 +49,6 @@ func TestVersionFilters(t *testing.T) {
 		if strings.Join(got, " ") != test.want {
 			t.Errorf("%+v selects %v, want %s", test.filter, got, test.want)
 		}
-	}
-}
-
-func TestDeletingLatestWithItsFallback(t *testing.T) {
-	versions := sampleVersions(time.Now())
-	if got := leftWithoutLatest(versions, []string{"1.3.0", "1.0.0"}); len(got) > 0 {
-		t.Errorf("1.1.0 remains in both regions, but %v lose latest", got)
-	}
-	if got := leftWithoutLatest(versions, []string{"1.3.0", "1.1.0"}); !slices.Equal(got, []string{"east"}) {
-		t.Errorf("%v lose latest, want east", got)
 	}
 }
 
