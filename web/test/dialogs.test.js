@@ -285,7 +285,7 @@ story('dialogs', () => cluster.start('--imports-allow', vendorURL()), () => {
     await walk(job, 'Add to group', { says: /builders/ });
     await walk(job, 'New secret', { says: /job/ });
     await walk(job, 'Add credential', { ...credential, says: /main/ });
-    await walk(job, 'Add credential', { ...credential, refused: /exists|taken/, noCLI: ONLY_NEW });
+    await walk(job, 'Add credential', { ...credential, refused: /already has/, noCLI: ONLY_NEW });
     assert.deepEqual(await owned(), [1, 1, 1]);
     for (const name of ['Groups', 'Client secrets', 'Federated credentials']) await walk(job, 'Remove', { within: table(name), says: /job/ });
     assert.deepEqual(await owned(), [0, 0, 0]);
@@ -354,7 +354,7 @@ story('dialogs', () => cluster.start('--imports-allow', vendorURL()), () => {
     const [imported] = await names(`${image}/versions`);
     await walk(image, 'Delete', { refused: /version/ });
     await cluster.sh(`loggia feed create vendor --gallery prod --image upstream; loggia version delete prod/upstream/${imported}
-      loggia gallery update prod --soft-delete=false --yes`);
+      loggia gallery update prod --soft-delete=false`);
     await walk(image, 'Delete', { says: [/vendor/, new RegExp(imported)] });
     await Promise.all([image, '/feeds/vendor'].map(missing));
   });

@@ -255,7 +255,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     for (const name of ['0.1.0', '0.2.0', '0.3.0']) await cluster.api('PUT', `${IMAGE}/versions/${name}`, { disks });
     await open(`${IMAGE}/policies`);
     await press('Edit retention');
-    await fill({ 'beyond': '4' });
+    await fill({ 'beyond': '2' });
     await see('will permanently delete 0.1.0 (');
     await check('retention');
     await submit({ 'beyond': '20', 'older than': '90d' });

@@ -35,7 +35,7 @@ export async function readPreview() {
 }
 
 async function compareWithCLI({ effects, warnings }, refused, token) {
-  const line = `${token ? `LOGGIA_TOKEN=${token} ` : ''}${await command()} --dry-run 2>&1 >/dev/null`;
+  const line = `${token ? `env -u LOGGIA_SUBSCRIPTION LOGGIA_TOKEN=${token} ` : ''}${await command()} --dry-run 2>&1 >/dev/null`;
   const [output, code] = (await cluster.sh(`${line} || echo "exit $?"`)).split(/^exit /m);
   if (refused) { // the CLI names its flags in place of fields, and version update reports a refusal as a warning
     assert.ok(code || output.includes('would be refused'), `${line}\n${output}`);
