@@ -21,7 +21,8 @@ func withLookahead(find index.Finder, ids []chunk.ID, announce func([]chunk.ID))
 		loc, segment, ok, err := find(id)
 		done := slices.Index(ids, id) + 1
 		ids, announced = ids[done:], announced-done
-		if misses++; ok {
+		misses++
+		if ok {
 			misses = 0
 		}
 		if misses >= minLookahead && announced <= 0 {

@@ -48,7 +48,8 @@ func (p *Plan) Estimate(ctx context.Context, progress func(done int)) error {
 		progress(i)
 		if i == 0 || group(c) != group(order[i-1]) {
 			e.known.Close()
-			e.known, e.read, e.leaves = idset.New("", 0), map[string]bool{}, map[chunk.ID]int64{}
+			e.known, e.read = idset.New("", 0), map[string]bool{}
+			e.leaves = map[chunk.ID]int64{}
 		}
 		if err := c.record(e.add(ctx, c)); err != nil {
 			return err
