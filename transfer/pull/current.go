@@ -12,6 +12,7 @@ import (
 
 	"loggia/diskformat"
 	"loggia/internal/atomicfile"
+	"loggia/internal/diskuse"
 	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
@@ -51,6 +52,9 @@ func (p *puller) keepIfCurrent(ctx context.Context, nodes manifest.Getter) bool 
 	defer file.Close()
 
 	if p.compareOutput(ctx, nodes, file) != nil {
+		return false
+	}
+	if len(diskuse.Probe(name).Writers()) > 0 { // they would change this file later, but not its replacement
 		return false
 	}
 	if !p.o.NoSync && syncExisting(name) != nil || guard.Check() != nil { // an earlier pull may not have synced it

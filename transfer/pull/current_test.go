@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"runtime"
 	"testing"
 
@@ -119,6 +120,16 @@ func TestCurrentOutputGetsTheAttributesOfANewOne(t *testing.T) {
 	}
 	if runtime.GOOS != "windows" { // it has neither such modes nor owners
 		cases["private"] = func(g *rig, o *Options) error { o.Private = true; return os.Chmod(g.out, 0o644) }
+	}
+	if runtime.GOOS == "linux" { // other systems cannot tell who has a file open
+		cases["writer"] = func(g *rig, _ *Options) error {
+			file := must(os.OpenFile(g.out, os.O_RDWR, 0))
+			defer file.Close()
+			writer := exec.CommandContext(g.t.Context(), "sleep", "infinity")
+			writer.Stdout = file
+			g.t.Cleanup(func() { _ = writer.Wait() })
+			return writer.Start()
+		}
 	}
 	if os.Geteuid() == 0 { // only root can give a file away
 		cases["owner"] = func(g *rig, _ *Options) error { return os.Chown(g.out, 12345, -1) }
