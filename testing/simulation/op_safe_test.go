@@ -81,6 +81,7 @@ func (s *sim) keepUsed(g galleryState) {
 		return err
 	}
 	s.eventually(agreed, g.owner.user, m, "read the new version", func(ctx context.Context, c *session) error { return downloads(ctx, c, 0) })
+	<-time.After(5 * time.Second) // a node that lacks changes which its store's catalog has would hold downloads
 	heal := s.partition(m)
 	<-time.After(30 * time.Second)
 	if err := s.attempt(s.ownPull(used), used.content, m); err != nil {
