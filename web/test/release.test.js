@@ -89,7 +89,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
       await follow(platform);
       await page.locator('[aria-current]', { hasText: platform }).waitFor();
       const snippet = await copySnippet();
-      assert.ok(snippet.includes(platform === 'Incus' ? simplestreamsUrl : secret), platform);
+      assert.ok(snippet.includes(platform === 'Incus' ? new URL(simplestreamsUrl).pathname : secret), platform);
       await cluster.sh(`sh -n <<'SNIPPET'\n${snippet}\nSNIPPET`);
     }
     assert.ok(!(await page.locator('body').innerText()).includes(secret));

@@ -20,10 +20,10 @@ export function versionActions(version, replicas, can) {
     can(versionAction(version.image, 'write')) && [
       button('Edit', () => editVersion(version)),
       button('Edit regions', async () => (await import('./version-regions.js')).editRegions(version)),
-      running && button('Pause', () => steer(version, 'Pause')),
-      replicas.some((replica) => replica.paused) && button('Resume', () => steer(version, 'Resume')),
-      exclusions(version).includes(false) && button('Exclude from latest', () => setExclusion(version, true)),
-      exclusions(version).includes(true) && button('Include in latest', () => setExclusion(version, false)),
+      opposites(running && button('Pause', () => steer(version, 'Pause')),
+        replicas.some((replica) => replica.paused) && button('Resume', () => steer(version, 'Resume'))),
+      opposites(exclusions(version).includes(false) && button('Exclude from latest', () => setExclusion(version, true)),
+        exclusions(version).includes(true) && button('Include in latest', () => setExclusion(version, false))),
     ],
     can(versionAction(version.image, 'revoke/action')) &&
       (version.revocation ? button('Undo revocation', () => undoRevocation(version)) : button('Revoke', () => revoke(version), 'danger')),
@@ -31,6 +31,9 @@ export function versionActions(version, replicas, can) {
       button('Delete', async () => (await import('./version-delete.js')).deleteVersion(version), 'danger'),
   ];
 }
+
+/** A button takes the position of its absent opposite, and so keeps the focus. @param {Child} first @param {Child} second */
+const opposites = (first, second) => (first ? [first, second] : [second, first]);
 
 /** @param {Version} version @param {'Pause' | 'Resume'} verb */
 function steer(version, verb) {
