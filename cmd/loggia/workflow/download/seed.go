@@ -101,7 +101,7 @@ func (o Options) openOutputAsSeed(ctx context.Context, d v1.Disk) *seed {
 	}
 	s := newSeed(disk, disk.Stamp())
 	s.isOut = true
-	if s.known == nil && disk.Size() != d.Size && hasMoreData(disk, maxSeedRatio*d.Data+minSeedLimit) {
+	if s.known == nil && hasMoreData(disk, maxSeedRatio*d.Data+minSeedLimit) {
 		s.close()
 		return nil
 	}
