@@ -20,7 +20,8 @@ func ScopeName(scope string) (noun, name string) {
 	}
 	var names []string
 	for i := 8; i < len(parts); i += 2 {
-		if noun = scopeNouns[strings.ToLower(parts[i-1])]; noun == "" {
+		noun = scopeNouns[strings.ToLower(parts[i-1])]
+		if noun == "" {
 			return "", scope
 		}
 		if noun == "application" {

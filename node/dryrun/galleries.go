@@ -124,7 +124,8 @@ func (r *report) image(old, now *gallery.Image) {
 		r.retention(now)
 	}
 	unchanged := *now
-	unchanged.ETag, unchanged.Updated, unchanged.UpdatedBy = old.ETag, old.Updated, old.UpdatedBy
+	unchanged.ETag = old.ETag
+	unchanged.Updated, unchanged.UpdatedBy = old.Updated, old.UpdatedBy
 	s.rest(effects, old.ETag != 0 && !sameRow(old, &unchanged))
 }
 

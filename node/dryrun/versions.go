@@ -123,7 +123,8 @@ func (r *report) changedVersion(old, now *gallery.ImageVersion) {
 		"%s will be protected from deletion until its end of life.", "%s will no longer be protected from deletion.")
 	s.pairs("tag", old.Tags, now.Tags)
 	unchanged := *now
-	unchanged.ETag, unchanged.Updated, unchanged.UpdatedBy, unchanged.Operation = old.ETag, old.Updated, old.UpdatedBy, old.Operation
+	unchanged.ETag, unchanged.Operation = old.ETag, old.Operation
+	unchanged.Updated, unchanged.UpdatedBy = old.Updated, old.UpdatedBy
 	s.rest(effects, !sameRow(old, &unchanged))
 }
 

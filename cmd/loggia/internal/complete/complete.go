@@ -90,6 +90,7 @@ func ArgumentWords(conn *connection.Settings, cmd *cobra.Command, form string, b
 	return map[string]source{
 		"REGION": knownRegions, "REGION/NAME": storeNames, "NODE": nodeIDs, "ROLE": roleNames, "TOKEN": tokenNames, "QUOTA": quotaNames,
 		"PRINCIPAL": principalNames(""), "GROUP": principalNames(gallery.KindGroup), "SUBSCRIPTION": subscriptionNames,
+		"RECIPIENT": subscriptionNames,
 	}[form]
 }
 
