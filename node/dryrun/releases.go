@@ -170,6 +170,7 @@ func (r *report) positions(old, now *gallery.Channel) {
 	var moves, rollbacks groups[move]
 	var waits groups[wait]
 	var canceled groups[string]
+	var dropped groups[move] // from a revoked version, to the one that the channel goes on serving
 	for _, region := range r.After.Regions() {
 		if r.After.WitnessRegion(region.Name) {
 			continue
@@ -181,6 +182,9 @@ func (r *report) positions(old, now *gallery.Channel) {
 			r.checkFallback(string(now.Name), before.Current, after.Current)
 		} else if lost := before.Previous; lost != nil && number(lost) != number(after.Previous) {
 			rollbacks.add(move{number(lost), number(after.Previous)}, name)
+		}
+		if revoked := r.revokedRollback(old, now, region.Name); revoked != "" && number(before.Current) == number(after.Current) {
+			dropped.add(move{revoked, number(after.Current)}, name)
 		}
 		switch {
 		case number(before.Target) == number(after.Target):
@@ -205,10 +209,24 @@ func (r *report) positions(old, now *gallery.Channel) {
 	for version, regions := range canceled.all {
 		r.effect("In %s, the pending move of channel %s to %s will be canceled.", join(regions), now, version)
 	}
+	for m, regions := range dropped.all {
+		r.effect("In %s, the revoked %s will be taken off channel %s, which %s.", join(regions), m.from, now,
+			choose(m.to == "", "has no version", "stays on "+m.to))
+	}
 	for m, regions := range rollbacks.all {
 		r.warn("In %s, channel %s can then no longer roll back to %s%s. A rollback would %s", join(regions), now, m.from,
 			choose(r.softDeleted(now.Image, m.from), ", even after a restore", ""), choose(m.to == "", "fail", "go to "+m.to))
 	}
+}
+
+// revokedRollback returns the revoked version that a rollback takes off a channel in a region, or "".
+func (r *report) revokedRollback(old, now *gallery.Channel, region gallery.RegionName) string {
+	before := old.Stack(region)
+	if submitted[*command.ChannelRollback](r) == nil || len(now.Stack(region)) >= len(before) ||
+		r.Before.Revocation(gallery.VersionRef{ImageRef: old.Image, Version: before[0].Version}) == nil {
+		return ""
+	}
+	return before[0].Version.String()
 }
 
 func (r *report) softDeleted(image gallery.ImageRef, version string) bool {

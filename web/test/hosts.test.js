@@ -103,11 +103,12 @@ story('hosts', () => cluster.start(), () => {
     await see(`${SHOPS + 2} hosts hold prod/debian/1.0.0 (current on 2,`, dialog());
     await open(`${IMAGE}/versions/1.1.0`);
     await press('Delete');
-    await see(`${SHOPS} hosts hold prod/debian/1.1.0`, dialog());
+    await see('it is on channel stable', dialog());
     await press('Cancel');
     await press('Revoke');
+    await fill({ Reason: 'broken' });
     await see(`${SHOPS} hosts hold prod/debian/1.1.0`, dialog());
-    await submit({ Reason: 'broken' });
+    await submit();
     await follow('Overview');
     assert.equal(await tile('Hosts with a revoked version').textContent(), String(SHOPS));
     await follow(`${SHOPS} hosts with a revoked version`);
@@ -121,6 +122,7 @@ story('hosts', () => cluster.start(), () => {
 
   step('a host joins its region with the command exactly as it is shown', async () => {
     await cluster.sh(`for v in 1.0.0 2.0.0; do loggia publish disk.raw prod/edge/$v --regions west,east; done; loggia channel set ${EDGE} 1.0.0`);
+    await open('/hosts');
     await press('Add host');
     await see('loggia host join-token', dialog());
     await send({ 'Name': 'vienna-1', 'Region': 'east', 'May read': 'prod/edge', 'Labels': 'site=vienna' });
@@ -219,6 +221,7 @@ story('hosts', () => cluster.start(), () => {
     await see('Paused in wave 1');
     await follow('2.0.0');
     await press('Revoke');
+    await fill({ Reason: 'broken' });
     await see(`The rollout of 2.0.0 on ${EDGE} will be aborted`, dialog());
   });
 

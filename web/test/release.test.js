@@ -211,6 +211,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await see('No latest version in west');
     await open(`${IMAGE}/versions/1.0.0`);
     await press('Revoke');
+    await fill({ Reason: 'broken' });
     await see('without a version on channel stable');
     await open(`${IMAGE}/versions/1.1.0`);
     await press('Undo revocation');
