@@ -73,7 +73,7 @@ func ArgumentWords(conn *connection.Settings, cmd *cobra.Command, form string, b
 	if cmd.Name() == "create" && len(before) == 0 { // a new name
 		return nil
 	}
-	switch form = strings.Trim(form, "[]"); {
+	switch form = strings.Trim(form, "[]."); {
 	case form == "SOURCE":
 		return Path(3)
 	case form == "VERSION" && len(before) > 0:
