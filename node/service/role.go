@@ -87,9 +87,9 @@ func role(v *state.View, tenant gallery.TenantID, name string) (rbac.Role, error
 	return rbac.Role{ID: string(row.ID), Name: row.Name, AssignableScopes: row.AssignableScopes}, nil
 }
 
-func withNames(v *state.View, a *gallery.RoleAssignment) resource.Assignment {
+func withNames(ctx context.Context, v *state.View, a *gallery.RoleAssignment) resource.Assignment {
 	out := resource.Assignment{RoleAssignment: *a}
-	if p := v.Principal(a.Principal); p != nil {
+	if p := v.Principal(a.Principal); p != nil && visible(ctx, p.Tenant) {
 		out.PrincipalName = p.Name
 	}
 	if r, err := role(v, a.Tenant, string(a.Role)); err == nil {
@@ -111,7 +111,7 @@ func (s *Roles) Assignments(ctx context.Context, principal string) ([]resource.A
 	var out []resource.Assignment
 	for _, a := range rows {
 		if visible(ctx, a.Tenant) {
-			out = append(out, withNames(v, a))
+			out = append(out, withNames(ctx, v, a))
 		}
 	}
 	return out, nil
@@ -220,13 +220,13 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 		}})
 	if errors.Is(err, gallery.ErrAssignmentExists) {
 		if old := s.o.State.View().AssignmentOf(p.ID, gallery.RoleID(what.ID), scope); old != nil {
-			return withNames(s.o.State.View(), old), nil
+			return withNames(ctx, s.o.State.View(), old), nil
 		}
 	}
 	if err != nil {
 		return resource.Assignment{}, err
 	}
-	return withNames(s.o.State.View(), &made), nil
+	return withNames(ctx, s.o.State.View(), &made), nil
 }
 
 // assignee resolves the principal of an assignment in a tenant.
@@ -303,11 +303,7 @@ func (s *Roles) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out
 		if row.Tenant != sub.Tenant || !rbac.Covers(row.Scope, scope) && !rbac.Covers(scope, row.Scope) {
 			continue
 		}
-		shown := withNames(v, row)
-		if p := v.Principal(row.Principal); p != nil && !visible(ctx, p.Tenant) {
-			shown.PrincipalName = ""
-		}
-		out = append(out, shown)
+		out = append(out, withNames(ctx, v, row))
 	}
 	return out, nil
 }
