@@ -10,6 +10,36 @@ import (
 	"loggia/api/v1"
 )
 
+// TestReadersPreview runs the previews that need no right to write.
+func TestReadersPreview(t *testing.T) {
+	t.Parallel()
+	c := startDev(t, "west")
+	disk := image(t, filepath.Join(t.TempDir(), "raw"), 1, 1)
+	c.ok(t, "publish", disk, "g/i/1.0.0")
+	c.ok(t, "publish", disk, "g/i/2.0.0")
+	c.ok(t, "channel", "set", "g/i/stable", "1.0.0")
+	c.ok(t, "acl", "principal", "create", "auditor")
+	token := read[v1.Token](t, c.user, "token", "create", "audit", "--principal", "auditor")
+	u := c.with("LOGGIA_TOKEN=" + token.Secret)
+	commands := map[string]string{
+		"version delete g/i/2.0.0":             "latest would fall back to 1.0.0",
+		"version revoke g/i/1.0.0":             "without a version on channel stable",
+		"retention set g/i --max-versions 1":   "on channel stable",
+		"gallery update g --soft-delete=false": "",
+		"gallery delete g --recursive":         "g/i/2.0.0",
+		"image delete g/i":                     "",
+	}
+	for command := range commands {
+		u.says(t, command+" --dry-run", 4)
+	}
+	c.ok(t, "acl", "role", "assign", "Reader", "auditor", "--scope", "g")
+	for command, text := range commands {
+		u.says(t, command+" --dry-run", 0, "you may not make this change", text)
+	}
+	u.says(t, "version delete g/i/1.0.0 --dry-run", 5, "it is on channel stable")
+	u.says(t, "channel delete g/i/stable --dry-run", 4)
+}
+
 // TestDryRuns previews commands on a follower, which must not forward them, and then runs them.
 func TestDryRuns(t *testing.T) {
 	t.Parallel()

@@ -127,7 +127,7 @@ func printDryRun(ctx context.Context, ui *output.Printer, cl *client.Client, del
 	}
 	result, refused, err := cl.DryRunDeletions(ctx, deletions[0], deletions[1:]...)
 	if len(refused) > 0 {
-		return refused[0]
+		return ui.PrintDryRunIfAny(v1.DryRun{}, refused[0])
 	}
 	return ui.PrintDryRunIfAny(result, err)
 }

@@ -6,6 +6,7 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/gallery"
 	"loggia/internal/printable"
 )
 
@@ -21,12 +22,22 @@ func (p *Printer) PrintDryRun(result v1.DryRun) {
 	p.WarnAll(result.Warnings)
 }
 
-// PrintDryRunIfAny is PrintDryRun for a command that also prints a table, which a node without dry runs can supply. It
-// returns any other error.
+// MissingDryRun returns a warning if err means that there is no dry run for this caller or from this node, and otherwise "".
+func MissingDryRun(err error) string {
+	switch {
+	case errors.Is(err, client.ErrOldNode):
+		return "the node's release has no dry runs, so effects and refusals may be missing here"
+	case errors.Is(err, gallery.ErrForbidden):
+		return "you may not make this change, so effects and other refusals may be missing here: " + err.Error()
+	}
+	return ""
+}
+
+// PrintDryRunIfAny is PrintDryRun for a command that also has a preview from reads. That preview needs neither the right to
+// write nor a node with dry runs. It returns any other error.
 func (p *Printer) PrintDryRunIfAny(result v1.DryRun, err error) error {
-	if errors.Is(err, client.ErrOldNode) {
-		result.Warnings = append(result.Warnings, "the node's release has no dry runs, so effects and refusals may be missing here")
-		err = nil
+	if warning := MissingDryRun(err); warning != "" {
+		result.Warnings, err = append(result.Warnings, warning), nil
 	}
 	if err == nil {
 		p.PrintDryRun(result)

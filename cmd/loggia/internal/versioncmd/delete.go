@@ -47,11 +47,7 @@ the others still are, and the command fails.`,
 		case len(names) > 1 && *ifMatch != "":
 			return clierr.Usagef("--if-match: an etag belongs to one version, and %d are named", len(names))
 		case *dryRun:
-			result, refused, err := dryRunDeletions(ctx, cl, names, *ifMatch)
-			if err != nil {
-				return err
-			}
-			return printRemoval(env.UI, result, refused...)
+			return previewDeletions(ctx, env.UI, cl, names, *ifMatch)
 		}
 
 		restorable := make([]bool, len(names))
@@ -181,6 +177,9 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 		}
 		if *dryRun {
 			result, err := client.DryRun(cmd.Context(), write)
+			if missing := output.MissingDryRun(err); missing != "" && !*undo {
+				result, err = readImpact(cmd.Context(), cl, [][]string{n}, missing)
+			}
 			if err != nil {
 				return err
 			}

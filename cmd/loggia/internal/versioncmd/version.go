@@ -146,7 +146,7 @@ func explainRemoval(err error) error {
 	if !errors.Is(err, gallery.ErrNotAllowed) {
 		return err
 	}
-	flags := strings.NewReplacer("properties.publishingProfile.targetRegions", "--regions",
+	flags := strings.NewReplacer("version.put ", "", "properties.publishingProfile.targetRegions", "--regions",
 		"set safetyProfile.allowDeletionOfReplicatedLocations", "add --allow-removal")
 	return &gallery.Error{Kind: gallery.KindOf(err), Message: flags.Replace(err.Error())}
 }
