@@ -29,12 +29,11 @@ type parts struct {
 	tokens       *tokens.Service // logins
 	signer       *sas.Signer     // SAS and download URLs
 	mirrors      mirror.Finder
-	observed     *status.ObservedState // the cluster state for the services
-	display      status.DisplayState
-	services     service.Services // the use cases behind every API
-	region       *regional        // stores, uploads, downloads, replication, GC and scrubs
-	files        *download.Files  // disks as files
-	meter        *usage.Meter     // how much this node's stores hold
+	observed     *status.ObservedState // the cluster state for display
+	services     service.Services      // the use cases behind every API
+	region       *regional             // stores, uploads, downloads, replication, GC and scrubs
+	files        *download.Files       // disks as files
+	meter        *usage.Meter          // how much this node's stores hold
 	board        *status.Board
 	backupSource recovery.BackupSource
 	arm          azure.Options // shared by the API and the deployer, which have one memory budget for templates
@@ -119,11 +118,10 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Raft:  n.raft,
 		Nodes: n.roster,
 	}
-	p.display = status.DisplayState{Observed: p.observed, Nodes: n.roster}
 	live := status.NewRegistry(steady.System{})
 	transfers := &status.Transfers{
 		Self:  n.id.Node,
-		State: p.display,
+		State: p.observed,
 		Own:   live,
 		Peers: n.peers,
 		Nodes: n.roster,
@@ -132,7 +130,6 @@ func (n *Node) newParts() (_ *parts, err error) {
 	manifests := &bases.InStores{State: n.machine}
 	p.services = service.New(service.Options{
 		State:         p.observed,
-		Display:       p.display,
 		Reads:         n.reads,
 		Log:           n.proposer,
 		Cluster:       clusterControl{log: n.raft, roster: n.roster},
@@ -171,7 +168,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Self:      n.id.Node,
 		Region:    n.id.Region,
 		Version:   n.version,
-		State:     p.display,
+		State:     p.observed,
 		Barrier:   p.services.Reads,
 		Metadata:  p.services.Cluster,
 		Versions:  p.services.Galleries,

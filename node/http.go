@@ -174,7 +174,7 @@ func (n *Node) newConsole(p *parts) (*console.Console, error) {
 		Verifier: p.rights.Access,
 		Proxy:    proxy,
 		Views: consoleview.Views{
-			State:       p.display,
+			State:       p.observed,
 			Reads:       p.services.Reads,
 			Roles:       p.services.Roles,
 			Definitions: p.services.Galleries,

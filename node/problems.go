@@ -50,7 +50,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			Links:   n.links,
 			Cluster: p.services.Cluster,
 		},
-		Cluster: status.StateProblems{State: p.display, Metadata: p.services.Cluster, Roster: n.roster, Clock: n.clock},
+		Cluster: status.StateProblems{State: p.observed, Metadata: p.services.Cluster, Roster: n.roster, Clock: n.clock},
 		Reads:   n.reads,
 		Raft:    n.raft,
 		Roster:  n.roster,

@@ -97,7 +97,7 @@ interface Member {
 }
 interface Store {
   name: string; zone?: string; class: string; kind: string; state: string; cause?: string; reason?: string; draining?: boolean;
-  totalBytes?: number; freeBytes?: number;
+  unreachable?: boolean; totalBytes?: number; freeBytes?: number;
 }
 interface StoreUsage { storedBytes?: number; measured?: string; note?: string; imageDataBytes: number }
 interface Region {

@@ -202,6 +202,9 @@ type Store struct {
 	Reserve   int64     `json:"reserveBytes,omitempty"` // the part of freeBytes that image data must not use
 	Abilities any       `json:"abilities,omitempty"`
 	Checked   time.Time `json:"checked,omitzero"`
+
+	// Unreachable says that all nodes of a store that is still ok or full are down. They may only be restarting.
+	Unreachable bool `json:"unreachable,omitempty"`
 }
 
 // RegionRemoved lists what was lost with a region.

@@ -38,10 +38,10 @@ type Server struct {
 }
 
 func (s *Cluster) Regions(context.Context) ([]v1.Region, error) {
-	v := s.o.Display.View()
+	v := s.o.State.View()
 	var out []v1.Region
 	for _, r := range v.Regions() {
-		out = append(out, region(v, r))
+		out = append(out, s.region(v, r))
 	}
 	return out, nil
 }
@@ -51,15 +51,15 @@ func (s *Cluster) Region(_ context.Context, name string) (v1.Region, error) {
 	if err != nil {
 		return v1.Region{}, err
 	}
-	v := s.o.Display.View()
+	v := s.o.State.View()
 	row := v.Region(r)
 	if row == nil {
 		return v1.Region{}, notFound("get region", name)
 	}
-	return region(v, row), nil
+	return s.region(v, row), nil
 }
 
-func region(v *state.View, r *gallery.Region) v1.Region {
+func (s *Cluster) region(v *state.View, r *gallery.Region) v1.Region {
 	out := v1.Region{
 		Name:       string(r.Name),
 		Restricted: r.Restricted,
@@ -74,8 +74,8 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 	if p := r.Paused; p != nil {
 		out.Paused = &v1.Pause{Since: p.Since, By: p.By, WholeRegion: true}
 	}
-	for _, s := range v.Stores(r.Name) {
-		out.Stores = append(out.Stores, storeSummary(s))
+	for _, row := range v.Stores(r.Name) {
+		out.Stores = append(out.Stores, s.storeSummary(row))
 	}
 	return out
 }

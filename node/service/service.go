@@ -31,9 +31,7 @@ import (
 // Options is what the services need.
 type Options struct {
 	State raftclient.State
-	// Display is the state in which stores are described. The default is State.
-	Display raftclient.State
-	Reads   Freshness
+	Reads Freshness
 	// Log needs this node to be the leader. The router forwards write requests before they reach a service.
 	Log     raftclient.Writer
 	Cluster Consensus

@@ -32,9 +32,6 @@ type Services struct {
 
 // New returns the services of one node. All are safe for concurrent use.
 func New(o Options) Services {
-	if o.Display == nil {
-		o.Display = o.State
-	}
 	c := &core{o: o}
 	var s Services
 	s.Reads = &Reads{core: c}

@@ -23,7 +23,7 @@ func (s sight) Access(gallery.StoreID) gallery.StoreAccess {
 	return own
 }
 
-func twoStores(t *testing.T) *state.View {
+func TestWithoutALeaderStoresAreAsTheNodeSeesThem(t *testing.T) {
 	recorded := state.New()
 	tx := recorded.Begin(1, 1, time.Now())
 	state.Put(tx, &gallery.Node{ID: "self", Region: "a", Address: "a:1"})
@@ -33,31 +33,7 @@ func twoStores(t *testing.T) *state.View {
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	return recorded.View()
-}
-
-// otherNode describes the node "other". All others run.
-type otherNode struct{ missing, reached bool }
-
-func (n otherNode) Missing(id gallery.NodeID) bool { return id == "other" && n.missing }
-func (n otherNode) Reaches(id gallery.NodeID) bool { return id != "other" || n.reached }
-
-func TestStoreOfAMissingNodeIsUnavailableBeforeTheLeaderRecordsIt(t *testing.T) {
-	v := twoStores(t)
-	for other, want := range map[otherNode]gallery.StoreState{
-		{}:                             gallery.StoreOK, // only the link from this node is down
-		{missing: true, reached: true}: gallery.StoreOK, // gossip has just started
-		{missing: true}:                gallery.StoreUnavailable,
-	} {
-		seen := DisplayState{Observed: &ObservedState{Raft: sight{leader: true}}, Nodes: other}.correct(v)
-		if got, _ := seen.Store("far").Condition(); got != want || !seen.Store("own").Readable() {
-			t.Errorf("%+v: the store is %s, want %s, and the other is %+v", other, got, want, seen.Store("own"))
-		}
-	}
-}
-
-func TestWithoutALeaderStoresAreAsTheNodeSeesThem(t *testing.T) {
-	v := twoStores(t)
+	v := recorded.View()
 	for s, want := range map[sight][2]bool{
 		{leader: true}:                {true, true},
 		{open: true}:                  {true, false},

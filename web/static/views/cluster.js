@@ -92,11 +92,14 @@ function summary({ regions, members, voters, reachable, quorum }) {
 }
 
 /** A store is called full only if it lacks space. @param {Store} store */
-const stateLabel = ({ state, cause = 'noSpace' }) => (state === 'full' && cause !== 'noSpace' ? 'read-only' : state);
+function stateLabel({ state, cause = 'noSpace', unreachable }) {
+  if (unreachable) return 'unreachable';
+  return state === 'full' && cause !== 'noSpace' ? 'read-only' : state;
+}
 
 /** Stores that need attention come first. @param {Cluster} cluster @param {Map<string, StoreUsage | undefined>} usage */
 function stores({ regions }, usage) {
-  const urgency = (/** @type {Store} */ store) => (store.state === 'ok' ? Number(freeFraction(store) < LOW_SPACE) : 2);
+  const urgency = (/** @type {Store} */ store) => (stateLabel(store) === 'ok' ? Number(freeFraction(store) < LOW_SPACE) : 2);
   return listCard({
     title: 'Stores',
     columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Space'],
@@ -104,7 +107,7 @@ function stores({ regions }, usage) {
     texts: (store) => [store.region, store.name, store.zone, stateLabel(store), `${store.region}/${store.name}`],
     row: (store) => [
       store.region, store.name, store.zone ?? '–', `${store.class}, ${store.kind}`,
-      [badge(store.state === 'ok' ? 'ok' : 'bad', stateLabel(store)), store.draining && badge('warn', 'draining'),
+      [badge(stateLabel(store) === 'ok' ? 'ok' : 'bad', stateLabel(store)), store.draining && badge('warn', 'draining'),
         store.reason && prose(detail(store.reason)), usageNote(usage.get(`${store.region}/${store.name}`))],
       [store.totalBytes
         ? [bar(freeFraction(store) < LOW_SPACE ? 'warn' : 'info', 'Used space', 1 - freeFraction(store)),

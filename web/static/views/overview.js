@@ -58,7 +58,7 @@ function countTiles({ allHosts: { total, failed, revoked }, hosts = [], stoppedR
   /** @param {string} label @param {(store: Store) => boolean} counts */
   const addStores = (label, counts) =>
     stores && items.push([label, value(stores.filter(counts).length, href('/cluster')), `of ${count(stores.length, 'store')}`]);
-  addStores('Unavailable stores', ({ state }) => state !== 'ok' && state !== 'full');
+  addStores('Unavailable stores', ({ state, unreachable = false }) => unreachable || (state !== 'ok' && state !== 'full'));
   addStores('Full stores', ({ state, cause = 'noSpace' }) => state === 'full' && cause === 'noSpace');
   return items.length > 0 && tiles(...items);
 }

@@ -121,10 +121,14 @@ func LimitSide(region, node string) string {
 }
 
 func StoreStateText(s v1.Store) string {
-	if s.Draining {
-		return s.Label() + ", draining"
+	text := s.Label()
+	if s.Unreachable {
+		text = "unreachable"
 	}
-	return s.Label()
+	if s.Draining {
+		text += ", draining"
+	}
+	return text
 }
 
 // OwnerVariables returns the variables with which programs log in as the owner.

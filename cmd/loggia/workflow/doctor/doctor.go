@@ -212,7 +212,9 @@ func (d *doctor) checkStores(ctx context.Context, cl *client.Client, status v1.S
 func (d *doctor) checkStore(s v1.StoreStatus) {
 	problems := health.StoreProblems(s)
 	detail := health.StoreDetail(s.Store)
-	if len(problems) == 0 || problems[0].Detail != detail && problems[0].Code != health.StoreLow.Code {
+	if s.Unreachable {
+		d.add(Warning, "store", s.Region+"/"+s.Name, "unreachable: its nodes do not respond", "Unless they are restarting, start one.")
+	} else if len(problems) == 0 || problems[0].Detail != detail && problems[0].Code != health.StoreLow.Code {
 		d.add(OK, "store", s.Region+"/"+s.Name, detail, "")
 	}
 	for _, p := range problems {

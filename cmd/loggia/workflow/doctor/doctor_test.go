@@ -27,7 +27,7 @@ func TestThresholds(t *testing.T) {
 		expect(status)
 	}
 	for store, status := range map[v1.Store]string{
-		{State: "ok"}: OK, {State: "ok", Total: 100, Free: 9}: Warning,
+		{State: "ok"}: OK, {State: "ok", Total: 100, Free: 9}: Warning, {State: "ok", Unreachable: true}: Warning,
 		{State: "full"}: Failed, {State: "forbidden"}: Failed, {State: "unavailable"}: Failed,
 	} {
 		d.checkStore(v1.StoreStatus{Store: store})
