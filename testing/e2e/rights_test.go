@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -135,7 +136,7 @@ var routeVariable = regexp.MustCompile(`\{(\w+)\}`)
 func checkEveryRoute(t *testing.T, c *cluster, nobody user) {
 	exists := map[string]string{"g": "secret", "i": "base", "v": "1.0.0", "lun": "os", "region": "a", "group": "default"}
 	for _, route := range (apitable.Handlers{}).Table() {
-		if route.Public() {
+		if route.Public() || route.ID == "dryRun" { // that one is called for each of its routes
 			continue
 		}
 		name := route.Pattern
@@ -163,6 +164,13 @@ func checkEveryRoute(t *testing.T, c *cluster, nobody user) {
 		}
 		if strings.Contains(text, "resourceGroups") && !strings.Contains(pattern, "acl/assignments") {
 			t.Errorf("%s tells where it lies: %s", name, text)
+		}
+		if route.HasDryRun() {
+			write := fmt.Sprintf(`{"method":%q,"path":%q,"body":%s}`, method, path(exists), body)
+			_, preview := c.raw(t, nobody, http.MethodPost, "/v1/dry-runs", write)
+			if !strings.Contains(preview, `"effects":[]`) || !strings.Contains(preview, fmt.Sprintf(`"status":%d`, status)) {
+				t.Errorf("the dry run of %s is not refused with %d: %s", name, status, preview)
+			}
 		}
 	}
 }
