@@ -41,7 +41,8 @@ async function compareWithCLI({ effects, warnings }, refused, token) {
     assert.ok(code || output.includes('would be refused'), `${line}\n${output}`);
     return assert.match(output, refused, line);
   }
-  assert.deepEqual(output.split('\n').filter((text) => !text.startsWith('policy: ')), // retention set adds the flags of the result
+  const summary = /^(policy: |this would delete )/; // retention set and the deletion of a gallery or image add one
+  assert.deepEqual(output.split('\n').filter((text) => !summary.test(text)),
     ['dry run: nothing is changed', ...effects, ...warnings.map((text) => `warning: ${text}`)], line);
 }
 
