@@ -43,13 +43,13 @@ ARGS      ?=
 STATICCHECK_VERSION := v0.8.2
 STATICCHECK := $(LOGGIA_TOOLS)/staticcheck-$(STATICCHECK_VERSION)
 
-APIDIFF_VERSION := v0.0.0-20261009195045-ca0d7ba23607
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF := $(LOGGIA_TOOLS)/apidiff-$(APIDIFF_VERSION)
 
 ACTIONLINT_VERSION := v1.7.12
 ACTIONLINT := $(LOGGIA_TOOLS)/actionlint-$(ACTIONLINT_VERSION)
 
-NFPM_VERSION := v2.45.2
+NFPM_VERSION := v2.49.2
 NFPM := $(LOGGIA_TOOLS)/nfpm-$(NFPM_VERSION)
 
 GOVULNCHECK_VERSION := v1.11.0
@@ -207,7 +207,7 @@ test-compare: build ## commands, requests, a Go program and a rolling upgrade be
 test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodified, against three regions
 	@scripts/setup.sh test clients
 	@scripts/clients.sh $(CACHE)/clients
-	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk PATH=$(CACHE)/clients/npm/node_modules/.bin:$$PATH NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags full,clients -count=1 -v -timeout 20m -run '^TestClients' ./testing/e2e
+	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags full,clients -count=1 -v -timeout 20m -run '^TestClients' ./testing/e2e
 
 test-clients-current: ## the current Azure CLI, the Python and Java SDKs and Ansible, at pinned versions
 	@scripts/setup.sh test

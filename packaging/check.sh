@@ -50,7 +50,7 @@ for line in '= Go/LICENSE =' '/minio-go/v7/NOTICE =' '/hashicorp/raft@.* (MPL-2.
 
 # A dependency that only Windows links is refused without a license, with an unknown one and with one that is not allowed.
 mkdir -p program/dependency
-printf 'module program\ngo 1.26\nrequire example.org/dependency v1.0.0\nreplace example.org/dependency => ./dependency\n' >program/go.mod
+printf 'module program\ngo 1.27\nrequire example.org/dependency v1.0.0\nreplace example.org/dependency => ./dependency\n' >program/go.mod
 echo 'package main; import _ "example.org/dependency"' >program/main_windows.go
 echo 'module example.org/dependency' >program/dependency/go.mod
 echo 'package dependency' >program/dependency/code.go

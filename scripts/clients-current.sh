@@ -7,13 +7,13 @@ set -euo pipefail
 mkdir -p "$1"
 folder=$(cd "$1" && pwd) pins=$(cd "$(dirname "$0")/../testing/clients/current" && pwd)
 
-python=$("$(dirname "$0")/conda.sh" python=3.13.16)/python # Ansible needs 3.13
+python=$("$(dirname "$0")/conda.sh" "python=$(<"$(dirname "$0")/../.python-version")")/python
 
 # uv resolves the CLI's 150 packages in seconds, and does not byte-compile them.
 uv=$folder/uv/bin/uv
 if [[ ! -x $uv ]]; then
   "$python" -m venv "$folder/uv"
-  "$folder/uv/bin/pip" install --quiet --no-compile uv==0.13.15
+  "$folder/uv/bin/pip" install --quiet --no-compile uv==0.14.1
 fi
 
 # The Python clients need conflicting versions of the SDK, so each has its own environment.
@@ -34,6 +34,6 @@ if ! cmp -s "$pins/java/pom.xml" "$folder/java/installed.xml"; then
   echo "installing the Java SDK into $folder/java"
   rm -rf "$folder/java"
   mvn --batch-mode --quiet --file "$pins/java/pom.xml" -Dmaven.repo.local="$folder/maven" -DoutputDirectory="$folder/java" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+    org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
   cp "$pins/java/pom.xml" "$folder/java/installed.xml"
 fi

@@ -71,7 +71,7 @@ libraries=(urllib3==2.5.0 httpx==0.28.1 zstandard==0.25.0)
 venv=$(dirname "$bin")/python
 if [[ $(cat "$venv/installed" 2>/dev/null) != "${libraries[*]}" ]]; then
   echo "installing: ${libraries[*]} into $venv" >&2
-  "$("$(dirname "$0")/conda.sh" python=3.13.16)/python" -m venv --clear "$venv"
+  "$("$(dirname "$0")/conda.sh" "python=$(<"$(dirname "$0")/../.python-version")")/python" -m venv --clear "$venv"
   "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check "${libraries[@]}" >&2
   echo "${libraries[*]}" >"$venv/installed"
 fi

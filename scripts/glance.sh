@@ -11,9 +11,9 @@ flock 8
 
 if [[ $(cat "$root/installed" 2>/dev/null) != "${packages[*]}" ]]; then
   echo "installing: ${packages[*]} into $root"
-  "$("$(dirname "$0")/conda.sh" python=3.13.16)/python" -m venv --clear "$root"
+  "$("$(dirname "$0")/conda.sh" "python=$(<"$(dirname "$0")/../.python-version")")/python" -m venv --clear "$root"
   # uv resolves the 130 packages in seconds, and does not byte-compile them.
-  "$root/bin/pip" install --quiet --no-compile --disable-pip-version-check uv==0.13.15
+  "$root/bin/pip" install --quiet --no-compile --disable-pip-version-check uv==0.14.1
   "$root/bin/uv" pip install --quiet --python "$root/bin/python" "${packages[@]}"
   echo "${packages[*]}" >"$root/installed"
 fi >&2

@@ -46,11 +46,7 @@ test nsenter util-linux
 test haproxy haproxy
 clients az azure-cli
 clients /usr/lib/python3/dist-packages/azure/mgmt/compute python3-azure
-clients node nodejs
-clients npm npm
 browser chromium chromium
-browser node nodejs
-browser npm npm
 browser curl curl
 browser openssl openssl
 browser haproxy haproxy
@@ -171,6 +167,12 @@ if [[ $tasks == *" browser "* ]]; then unpack_servers nginx; fi
 # Debian 12 has libvirt's services in a package of their own, which is not installed. Elsewhere they come with the daemon.
 if [[ $tasks == *" hosts "* ]] && ! present libvirtd && ! grep -qx VERSION_CODENAME=bookworm /etc/os-release; then
   echo "setup.sh: installing libvirt could start system services here; install libvirtd yourself, or use Debian 12" >&2
+  exit 1
+fi
+
+# Debian's Node.js is too old.
+if [[ $tasks == *" clients "* || $tasks == *" browser "* || $tasks == *" all "* ]] && ! node -e 'process.exit(+(parseInt(process.versions.node) < 26))'; then
+  echo "setup.sh: the console's tests and Azure's SDK need Node.js 26 or later; install it from https://nodejs.org" >&2
   exit 1
 fi
 

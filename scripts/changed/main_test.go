@@ -23,7 +23,7 @@ func newRepository(t *testing.T) repository {
 	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
 	r := repository{options{root: t.TempDir(), goCommand: "go", base: "main", always: []string{"./rules"}}, t}
 	r.git("init", "--initial-branch=main")
-	r.write("go.mod", "module m\ngo 1.26\n")
+	r.write("go.mod", "module m\ngo 1.27\n")
 	r.write(".gitignore", "*.log\n")
 	return r
 }

@@ -21,7 +21,7 @@ func TestCachedRuns(t *testing.T) {
 	}
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, fstest.MapFS{
-		"go.mod":          {Data: []byte("module m\ngo 1.26\n")},
+		"go.mod":          {Data: []byte("module m\ngo 1.27\n")},
 		"input":           {},
 		"pure/a_test.go":  {Data: []byte(`package pure; import "testing"; func TestA(t *testing.T) { t.Run("b", func(*testing.T) {}) }`)},
 		"helper/a.go":     {Data: []byte(`package helper; import "os/exec"; func Run() error { return exec.Command("cat", "../input").Run() }`)},

@@ -22,7 +22,7 @@ func TestRepeatedRuns(t *testing.T) {
 	}
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, fstest.MapFS{
-		"go.mod": {Data: []byte("module m\ngo 1.26\n")},
+		"go.mod": {Data: []byte("module m\ngo 1.27\n")},
 		"pure/a_test.go": {Data: []byte(`package pure; import ("os"; "testing")
 			func TestOnce(t *testing.T) { if os.Mkdir("ran", 0o700) == nil { t.Fail() } }
 			func TestNever(t *testing.T) { t.Fail() }

@@ -13,7 +13,7 @@ PATH=$("$repo/scripts/conda.sh" vault=1.21):$PATH
 cd "$work"
 if [[ ! -e $home/.built ]]; then
   mvn --batch-mode --quiet -Dmaven.repo.local="$cache/maven" -DoutputDirectory="$work" \
-    -Dartifact="org.keycloak:keycloak-quarkus-dist:$version:tar.gz" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy
+    -Dartifact="org.keycloak:keycloak-quarkus-dist:$version:tar.gz" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy
   sha256sum --check --quiet <<<"$sha256  keycloak-quarkus-dist-$version.tar.gz"
   rm -rf "$home"
   tar -C "$cache" -xzf "keycloak-quarkus-dist-$version.tar.gz"

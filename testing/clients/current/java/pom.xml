@@ -4,6 +4,9 @@
   <groupId>loggia</groupId>
   <artifactId>java-client-test</artifactId>
   <version>0</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>com.azure.resourcemanager</groupId>
@@ -13,7 +16,7 @@
     <dependency>
       <groupId>com.azure</groupId>
       <artifactId>azure-identity</artifactId>
-      <version>1.18.4</version>
+      <version>1.19.1</version>
     </dependency>
   </dependencies>
 </project>
