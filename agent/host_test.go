@@ -19,7 +19,6 @@ import (
 	"loggia/api/client"
 	"loggia/diskformat"
 	"loggia/internal/budget"
-	"loggia/testing/harness/bubble"
 )
 
 const (
@@ -54,7 +53,7 @@ type fakeObject struct {
 // test runs fn in virtual time, with a host that follows g/i/stable.
 func test(t *testing.T, fn func(h *host)) {
 	t.Helper()
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := &host{fakeCluster: newCluster(t), t: t, state: stateDir(t), objects: map[string]*fakeObject{}, current: map[string]string{}}
 		h.budget = budget.New(budget.Limits{Memory: hostMemory, Cores: 2})
 		h.images = []Image{h.image(stable)}

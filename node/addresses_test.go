@@ -2,14 +2,14 @@ package node
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/harness/bubble"
 )
 
 func TestNodeWithAStaleNameIsReachedAtItsGossipAddress(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)
 		join, err := c.client.JoinToken(t.Context(), v1.JoinTokenRequest{Region: "a", TTL: "1h"})
 		c.must(err)

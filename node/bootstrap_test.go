@@ -4,14 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // TestNoSecondClusterWhilePeersRun wipes the first node of a cluster that has no stores to recognize it by.
 func TestNoSecondClusterWhilePeersRun(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)
 		c.must(c.nodes[0].Stop())
 		<-time.After(time.Minute)

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -22,7 +23,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/httpclient"
 	"loggia/node/config"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/disks"
 	"loggia/testing/harness/fakes3"
 	"loggia/testing/harness/scale"
@@ -100,7 +100,7 @@ func (c *bucketNode) randomBytes(size int) []byte {
 }
 
 func TestQuotaAdmitsARebuildThatFits(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const size, tolerated = 2 << 20, 2 << 20 * 102 / 100
 		c := newBucketNode(t, map[string]string{})
 		content := c.randomBytes(size)
@@ -146,7 +146,7 @@ func documentedIdleDay(t *testing.T) map[fakes3.Operation]int {
 
 func TestIdleNodeMakesTheDocumentedRequests(t *testing.T) {
 	want := documentedIdleDay(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		hours := scale.Of(1, 4)
 		c := newBucketNode(t, map[string]string{"checks-period": "0"}) // the manual lists scrubs separately
 		c.publish("1.0.0", c.randomBytes(64<<10))

@@ -12,11 +12,10 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/harness/bubble"
 )
 
 func TestOnlyLongIdleConnectionsAreClosed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var conns idleConns
 		open := func(states ...http.ConnState) net.Conn {
 			c, _ := net.Pipe()

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
@@ -12,7 +13,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/auth/tokens"
-	"loggia/testing/harness/bubble"
 )
 
 // restartThird stops the third node, calls meanwhile, and starts it again.
@@ -43,7 +43,7 @@ func (c *simulatedCluster) expectFileProblems(n *Node, count int) {
 }
 
 func TestClusterSurvivesKeysSealedWithADamagedSecret(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)
 		leader, wrong := c.nodes[0], make([]byte, pki.SecretSize)
 		gossip, err := pki.SealGossipKey(leader.id.Gossip, wrong)
@@ -76,7 +76,7 @@ func TestClusterSurvivesKeysSealedWithADamagedSecret(t *testing.T) {
 }
 
 func TestIdentityFileIsWatched(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)
 		path := filepath.Join(string(c.nodes[2].dir), "node.json")
 		c.must(os.WriteFile(path, []byte("damaged"), 0o600))
@@ -98,7 +98,7 @@ func TestIdentityFileIsWatched(t *testing.T) {
 }
 
 func TestOutdatedAppliedFileIsNotResumed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)
 		path := filepath.Join(c.nodes[2].dir.Raft(), "applied")
 		outdated, err := os.ReadFile(path)

@@ -16,7 +16,6 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 )
 
 func TestOnlyAMinorityHashIsOutvoted(t *testing.T) {
@@ -48,7 +47,7 @@ func TestOnlyAMinorityHashIsOutvoted(t *testing.T) {
 func TestOnlyTheDivergedNodeStops(t *testing.T) {
 	for name, onLeader := range map[string]bool{"leader": true, "follower": false, "follower ahead": false} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newSimulatedCluster(t)
 				leader, _ := c.nodes[0].raft.Leader()
 				odd := c.nodes[slices.IndexFunc(c.nodes, func(n *Node) bool { return (n.ID() == leader) == onLeader })]
@@ -88,7 +87,7 @@ func TestOnlyTheDivergedNodeStops(t *testing.T) {
 
 // The voters may be reverted ones that have stopped between the two requests, and this node may have the only right state.
 func TestVotersOfUnknownHistoryOutvoteNobody(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)
 		odd := c.nodes[1]
 		view := odd.machine.View()
@@ -111,7 +110,7 @@ func TestVotersOfUnknownHistoryOutvoteNobody(t *testing.T) {
 }
 
 func TestCopyOfADivergedLeaderOutvotesNobody(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newSimulatedCluster(t)
 		leader, correct, copied := c.nodes[0], c.nodes[1], c.nodes[2]
 		if copied.raft.raft.IsCopy() {

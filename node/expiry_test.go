@@ -4,14 +4,14 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 func TestExpiryResumesOnlyWithAConfirmedClock(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, ctx := newSimulatedCluster(t), t.Context()
 		hold := func() string {
 			status, err := c.client.Status(ctx)

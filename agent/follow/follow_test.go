@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -19,7 +20,6 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/testing/harness/bubble"
 )
 
 // fakeNode serves the versions of one image from a state that the test sets.
@@ -265,7 +265,7 @@ func TestHungHook(t *testing.T) {
 		{"a hook that blocks an update", 0, time.Minute, 9 * time.Hour, HookGrace, "replaced"},
 		{"a hook that blocks a later update", 0, 115 * time.Minute, 9 * time.Hour, 2 * time.Hour, "replaced"},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			h := newHost(t)
 			h.node.set(released)
 			defer time.AfterFunc(tc.change, func() { h.node.set(rolledBack) }).Stop()

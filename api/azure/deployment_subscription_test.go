@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"loggia/api/authn"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -129,7 +129,7 @@ func TestSubscriptionDeploymentsNeedVersion11(t *testing.T) {
 			t.Errorf("%s needs cluster version %d, want 11", c.Kind(), got)
 		}
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorkflow(t, 10)
 		_, err := w.ARM.Do(w.Operator, newCall("PUT", subDeploymentID, w.atSubscription(oneGroup, "")))
 		w.contains(fmt.Sprint(err), "cluster version 11")

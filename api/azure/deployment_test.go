@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/authn"
@@ -18,14 +19,13 @@ import (
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/controller/leader"
-	"loggia/testing/harness/bubble"
 )
 
 const deploymentID = groupID + "/providers/Microsoft.Resources/deployments/d"
 
 // deploymentTest runs a test in virtual time.
 func deploymentTest(t *testing.T, test func(w *workflow)) {
-	bubble.Test(t, func(t *testing.T) { test(newWorkflow(t, command.CurrentVersion)) })
+	synctest.Test(t, func(t *testing.T) { test(newWorkflow(t, command.CurrentVersion)) })
 }
 
 // lead runs a leader's deployer for a minute, calls the functions a minute apart, and stops it.

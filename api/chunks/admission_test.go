@@ -12,11 +12,10 @@ import (
 	"loggia/api/authn"
 	"loggia/gallery"
 	"loggia/internal/admission"
-	"loggia/testing/harness/bubble"
 )
 
 func TestOnlyTheOverloadingTenantGets429(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		done := make(chan struct{})
 		defer close(done)
 		h := &Handler{log: slog.New(slog.DiscardHandler)}
@@ -45,7 +44,7 @@ func TestOnlyTheOverloadingTenantGets429(t *testing.T) {
 }
 
 func TestFullQueueAsksToWaitAsLongAsItsRequestsDo(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		queue := newReadQueue(16)
 		acquire := func(tenant string, user int) (*admission.Slot, time.Duration) {
 			return queue.acquire(admission.WithClient(t.Context(), admission.Owner{Tenant: tenant, User: strconv.Itoa(user)}, nil))
@@ -67,7 +66,7 @@ func TestFullQueueAsksToWaitAsLongAsItsRequestsDo(t *testing.T) {
 }
 
 func TestOnlySomeRefusedConnectionsStayOpen(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		queue := newReadQueue(1)
 		for range 2 {
 			for n := range keptPerSlot + 1 {

@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/ports"
 )
 
@@ -108,7 +108,7 @@ func TestNodeDiesWithAWrite(t *testing.T) {
 		waits   time.Duration
 		want    error
 	}{{5, time.Hour, nil}, {1000, time.Hour, gallery.ErrUnknownOutcome}, {1000, time.Second, gallery.ErrUnknownOutcome}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), tc.waits)
 			defer cancel()
 			c, err := New(Options{Addresses: []string{"https://node"}})

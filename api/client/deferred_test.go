@@ -4,15 +4,15 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
 	"loggia/internal/httpclient"
-	"loggia/testing/harness/bubble"
 )
 
 func TestBusyRegionIsLeftOnlyAfterAWhile(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var last string
 		c, err := New(Options{Addresses: []string{"https://127.0.0.1:1"}, Region: "a",
 			Nodes: []v1.NodeAddress{{URL: "https://127.0.0.1:2", Region: "b"}},

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/pull"
@@ -70,7 +70,7 @@ func TestPullFailsOver(t *testing.T) {
 		{"lacking down", gallery.ErrUnavailable, retryTimeout + pause},
 		{"silent silent", gallery.ErrUnavailable, 4*stallTimeout + pause},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var addresses []string
 			for name := range strings.FieldsSeq(tc.nodes) {
 				addresses = append(addresses, "https://"+name)
@@ -130,7 +130,7 @@ func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
 // Chunks that arrived before a response broke off are not requested again, so a pull finishes even if every response
 // breaks.
 func TestReceivedChunksAreNotFetchedAgain(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, err := New(Options{Addresses: []string{"https://brittle"}})
 		if err != nil {
 			t.Fatal(err)
@@ -167,7 +167,7 @@ func TestRetryTimeoutCountsFromProgress(t *testing.T) {
 		"the same chunk":          {brittle{always: &ids[0]}, errRead, retryTimeout},
 		"a chunk that is not due": {brittle{always: &chunk.ID{1, 1}}, errRead, retryTimeout},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 			defer cancel()
 			c, err := New(Options{Addresses: []string{"https://brittle"}})

@@ -6,12 +6,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // hosts serves each address with its handler. A nil handler refuses connections.
@@ -75,7 +75,7 @@ func TestNextAddressIsTried(t *testing.T) {
 		"gateway timeout":      {failingProxy(504), nil, gallery.ErrUnavailable, gallery.ErrUnknownOutcome},
 		"temporary wins":       {failingProxy(403), failingProxy(503), gallery.ErrUnavailable, gallery.ErrUnavailable},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			if _, err := clientFor(t, tc.first, tc.second).Gallery(t.Context(), "g"); !errors.Is(err, tc.read) {
 				t.Errorf("%s: read: %v, want %v", name, err, tc.read)
 			}
@@ -89,7 +89,7 @@ func TestNextAddressIsTried(t *testing.T) {
 func TestPermanentProxyErrorsEndAtOnce(t *testing.T) {
 	for status, advice := range map[int]string{400: "check that the address", 401: "Authorization", 403: "Authorization",
 		404: "check that the address", 405: "methods", 413: "client_max_body_size", 431: "headers", 501: "methods"} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, began := clientFor(t, failingProxy(status)), time.Now()
 			_, pullErr := c.Disk("g", "i", "1.0.0", -1).Tree(t.Context())
 			_, _, loginErr := c.LoginWithSecret(t.Context(), "id", "secret")

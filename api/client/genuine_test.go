@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"loggia/api/respond"
 	"loggia/api/v1"
-	"loggia/testing/harness/bubble"
 )
 
 func page(status int, media, body string) http.HandlerFunc {
@@ -61,7 +61,7 @@ func TestBlockPageIsNoSuccess(t *testing.T) {
 			identity(w, r)
 		}
 		for name, call := range calls {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				for _, firewall := range []http.HandlerFunc{blocked, someRequests} {
 					err := call(t.Context(), clientFor(t, firewall))
 					if !errors.Is(err, ErrRejected) || !strings.Contains(err.Error(), "firewall") {

@@ -12,12 +12,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/httpclient"
-	"loggia/testing/harness/bubble"
 )
 
 func (f failure) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
@@ -62,7 +62,7 @@ var repeatingCalls = map[string]func(context.Context, *Client) error{
 func TestRetryAfterIsHonored(t *testing.T) {
 	for name, call := range repeatingCalls {
 		for i, h := range []http.HandlerFunc{failingProxy(429), failingProxy(503), failingNode(gallery.ErrLimit)} {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				last, requests := time.Time{}, 0
 				c, _ := restartingNode(t, func(r *http.Request) (*http.Response, error) {
 					if time.Since(last) < 8*time.Second {
@@ -82,7 +82,7 @@ func TestRetryAfterIsHonored(t *testing.T) {
 }
 
 func TestRetryAfterConcernsOneAddress(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, b := restartingNode(t, dialError(syscall.ECONNREFUSED), 5*time.Second)
 		requests := 0
 		c := twoAddresses(t, failure(func(r *http.Request) (*http.Response, error) {
@@ -100,7 +100,7 @@ func TestRetryAfterConcernsOneAddress(t *testing.T) {
 
 func TestWrongCAIsNotRepeated(t *testing.T) {
 	for name, call := range repeatingCalls {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, began := twoAddresses(t, dialError(&tls.CertificateVerificationError{Err: io.EOF})), time.Now()
 			if err := call(t.Context(), c); !Misconfigured(err) || time.Since(began) > 0 {
 				t.Errorf("%s: %v after %s", name, err, time.Since(began))
@@ -138,7 +138,7 @@ func TestLostResponseOutlivesTheRetry(t *testing.T) {
 	for i, retry := range []failure{responseOf(failingNode(gallery.ErrNotFound)), responseOf(failingNode(gallery.ErrUnauthenticated)),
 		responseOf(failingProxy(403)), askingToWait(60, failingNode(gallery.ErrLimit)), dialError(&httpclient.TunnelError{Status: 407})} {
 		for j, first := range []failure{cutResponse(200), responseOf(failingProxy(504)), (&dying{ids: map[string]bool{}}).RoundTrip} {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				err := losingOnce(t, first, retry).DeleteGallery(t.Context(), "g", Precondition{})
 				if gallery.KindOf(err) != gallery.ErrUnknownOutcome {
 					t.Errorf("loss %d, retry %d: %v", j, i, err)

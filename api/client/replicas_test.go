@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/harness/bubble"
 )
 
 // overloadedNode responds with 429 for a number of requests.
@@ -27,7 +27,7 @@ func (n *overloadedNode) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestReadsWaitForAnOverloadedNode(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, err := New(Options{Addresses: []string{"https://node.invalid"}, Zone: "2"})
 		if err != nil {
 			t.Fatal(err)

@@ -13,11 +13,11 @@ import (
 	"syscall"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 type failure func(*http.Request) (*http.Response, error)
@@ -105,7 +105,7 @@ func TestCallsOutlastARestart(t *testing.T) {
 			if failureName == "cut response" && (name == "backup" || name == "scrub") { // a stream is not repeated
 				continue
 			}
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c, node := restartingNode(t, f, 10*time.Second)
 				if err := call(t.Context(), c); err != nil || len(node.keys) != 1 || len(node.notes) != 1 {
 					t.Errorf("%s, %s: %v, with the keys %v and the notes %q", name, failureName, err, node.keys, node.notes)
@@ -116,7 +116,7 @@ func TestCallsOutlastARestart(t *testing.T) {
 }
 
 func TestCallsShareTheTimeoutOfAnOutage(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, node := restartingNode(t, dialError(syscall.ECONNREFUSED), time.Hour)
 		began := time.Now()
 		for range 5 {
@@ -138,7 +138,7 @@ func TestCallsShareTheTimeoutOfAnOutage(t *testing.T) {
 
 func TestWrongSettingsAreNotRetried(t *testing.T) {
 	for _, cause := range []error{&net.DNSError{IsNotFound: true}, &tls.CertificateVerificationError{Err: io.EOF}, tls.RecordHeaderError{}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, _ := restartingNode(t, dialError(cause), time.Second)
 			if _, err := c.Gallery(t.Context(), "g"); !errors.Is(err, gallery.ErrUnavailable) {
 				t.Errorf("%T: %v", cause, err)
@@ -151,7 +151,7 @@ func TestWrongSettingsAreNotRetried(t *testing.T) {
 }
 
 func TestRetriesEndWithTheContext(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := restartingNode(t, dialError(syscall.ECONNREFUSED), time.Hour)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

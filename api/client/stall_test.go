@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/respond"
@@ -15,7 +16,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/httpclient"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/publish"
 	"loggia/transfer/wire"
@@ -24,7 +24,7 @@ import (
 func silentNode(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
 func TestSilentAddressIsLeft(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, began := clientFor(t, silentNode, healthyNode), time.Now()
 		if _, err := c.Gallery(t.Context(), "g"); err != nil || time.Since(began) != stallTimeout {
 			t.Errorf("read: %v after %s", err, time.Since(began))
@@ -38,7 +38,7 @@ func TestSilentAddressIsLeft(t *testing.T) {
 }
 
 func TestLongPollIsNoStall(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := clientFor(t, func(w http.ResponseWriter, r *http.Request) {
 			_ = backoff.Sleep(r.Context(), 45*time.Second)
 			respond.JSON(w, http.StatusOK, v1.AgentSyncResult{})
@@ -97,7 +97,7 @@ func TestSlowCallWaitsWhileANodeWorks(t *testing.T) {
 		"frozen":               {silentNode, stallTimeout * 3 / 2},
 		"a proxy responds":     {failingNode(gallery.ErrNotFound), slowCall*stallTimeout + stallTimeout*4/10},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var tracked atomic.Value
 			c := clientFor(t, func(w http.ResponseWriter, r *http.Request) {
 				if id, asks := strings.CutPrefix(r.URL.Path, "/v1/requests/"); asks {
@@ -122,7 +122,7 @@ func TestSlowCallWaitsWhileANodeWorks(t *testing.T) {
 }
 
 func TestPublishNamesAProxysTimeLimit(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var notes []string
 		c := clientFor(t, func(w http.ResponseWriter, r *http.Request) {
 			switch path := r.URL.Path; {

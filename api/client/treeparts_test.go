@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"loggia/api/v1"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/pull"
 	"loggia/transfer/wire"
 )
@@ -29,7 +29,7 @@ func (n *mixedNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestPartOfATreeStartsOverOnAnotherNodeAndCountsOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, err := New(Options{Addresses: []string{"https://broken", "https://good"}})
 		if err != nil {
 			t.Fatal(err)

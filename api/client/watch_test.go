@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // stalledStream passes on the start of an event stream, and holds back the rest.
@@ -34,7 +34,7 @@ func (s stalledStream) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestWatchPollsWithoutAStream(t *testing.T) {
 	for _, start := range []string{"refused", "", "data: {\"type\":\"hello\"}\n\n"} {
 		for _, version := range []string{"g/i/latest", ""} {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
 				c := clientFor(t, func(w http.ResponseWriter, r *http.Request) {
 					all := []v1.VersionStatus{{Gallery: "g", Image: "i", Name: "1.0.0", State: "InProgress"}}
@@ -86,7 +86,7 @@ func TestWatchGivesUp(t *testing.T) {
 		{failingNode(gallery.ErrNotFound), gallery.ErrNotFound, 0},
 		{failingNode(gallery.ErrForbidden), gallery.ErrForbidden, 0},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			err := clientFor(t, tc.node).Watch(t.Context(), "g/i/1.0.0", nil)
 			if took := time.Since(began); !errors.Is(err, tc.want) || took != tc.after {

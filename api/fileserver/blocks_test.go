@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/codec/stream"
 )
@@ -35,7 +34,7 @@ func roundTrips(t *testing.T, server *Server) int {
 }
 
 func TestOneDownloadReadsAhead(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		if n := roundTrips(t, newServer()); n > 10 {
 			t.Errorf("32 blocks took %d round trips", n)
 		}
@@ -44,7 +43,7 @@ func TestOneDownloadReadsAhead(t *testing.T) {
 
 // Each block takes its last frame whole, and so ends late. A read that began before that end would decompress the frame.
 func TestReadAheadBeginsAtTheKnownEndOfABlock(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		read := func(p []byte, _ int64) (int, []Frame, error) {
 			time.Sleep(time.Millisecond)
 			return len(p) + 1000, []Frame{{Length: len(p) + 1000, Stored: 1}}, nil
@@ -66,7 +65,7 @@ func TestReadAheadBeginsAtTheKnownEndOfABlock(t *testing.T) {
 }
 
 func TestThousandStalledDownloadsAreAdmittedAndLeaveMemory(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		server := newServer()
 		var file blankFile
 		source := file.source(1 << 30)
@@ -100,7 +99,7 @@ func TestCompressedBlocksJoinWhereverTheyEnd(t *testing.T) {
 			content[i] = byte(random.Uint32())
 		}
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for range 6 {
 			server, source := newServer(), sourceOf("a", nil)
 			var mu sync.Mutex

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // blankFile leaves buffers as they are, and counts its reads.
@@ -52,7 +51,7 @@ func TestConvoyWaitsOnlyForClientsThatCanKeepUp(t *testing.T) {
 		"slow":    {0, 4 * delay, false, alone * 103 / 100},
 		"stalled": {0, time.Minute, false, alone * 103 / 100},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			server, source, began := newServer(), new(blankFile).source(size), time.Now()
 			var took [9]time.Duration
 			var all sync.WaitGroup
@@ -81,7 +80,7 @@ func TestConvoyWaitsOnlyForClientsThatCanKeepUp(t *testing.T) {
 }
 
 func TestBlockReadAheadIsNotSentAfterAccessEnds(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var file blankFile
 		var revoked atomic.Bool
 		source := file.source(4 * maxBlock)

@@ -18,7 +18,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/budget"
-	"loggia/testing/harness/bubble"
 )
 
 func sourceOf(tenant gallery.TenantID, content []byte) Source {
@@ -99,7 +98,7 @@ func (c stalledClient) SetWriteDeadline(at time.Time) error {
 }
 
 func TestStalledDownloadsKeepNobodyOut(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		server := newServer()
 		ctx, stop := context.WithCancel(t.Context())
 		var stalled sync.WaitGroup
@@ -126,7 +125,7 @@ func TestStalledDownloadsKeepNobodyOut(t *testing.T) {
 }
 
 func TestAnonymousReadersLeaveSlots(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		server := newServer()
 		fill := func(tenant gallery.TenantID, anonymous bool) (held int) {
 			source := sourceOf(tenant, nil)

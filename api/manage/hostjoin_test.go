@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -14,7 +15,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -76,7 +76,7 @@ func TestOnlyANewHostUsesAJoinToken(t *testing.T) {
 
 func TestEndOfAJoinToken(t *testing.T) {
 	for _, refusal := range []string{"another cluster", "revoked", "expired at", "used up", "restored", "g2 was deleted", "creator"} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newHostsFixture(t)
 			ctx := f.As("", "Contributor", memservice.Subscription.Scope())
 			token := f.joinToken(newCaller(ctx, t, f.Cluster), 2)
@@ -112,7 +112,7 @@ func TestEndOfAJoinToken(t *testing.T) {
 }
 
 func TestJoinTokenRightsAndLimits(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newHostsFixture(t)
 		const create, valid = "POST /host-join-tokens", `{"scope":["g"],"uses":1}`
 		newCaller(f.withActions(memservice.Subscription.Scope(), "Loggia.Fleet/*"), t, f.Cluster)(403, create, valid)

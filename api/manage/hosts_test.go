@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,7 +19,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/apitable"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -118,7 +118,7 @@ func TestHostIsRefusedOnAllOtherRoutes(t *testing.T) {
 }
 
 func TestHostScopeDoesNotCoverALaterResource(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // in which time stands still
+	synctest.Test(t, func(t *testing.T) { // in which time stands still
 		f := newHostsFixture(t)
 		ofGallery := f.asHost(f.operator(200, "POST /hosts", `{"name":"a","scope":["g2"]}`))
 		ofImage := f.asHost(f.operator(200, "POST /hosts", `{"name":"b","scope":["g2/i"]}`))

@@ -3,11 +3,11 @@ package manage_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -57,7 +57,7 @@ func TestRolloutNeedsTheRightToMoveTheChannel(t *testing.T) {
 }
 
 func TestRetentionSparesRolloutsAndPins(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f, _ := newRolloutFixture(t)
 		expect := func(want string) {
 			t.Helper()

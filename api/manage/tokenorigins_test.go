@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,7 +14,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -27,7 +27,7 @@ func putToken(c *memservice.Cluster, h command.Header, token gallery.AccessToken
 }
 
 func TestTokensOfANode(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := memservice.New(t)
 		north, south := c.Machine.View().Nodes("north")[0].ID, c.Machine.View().Nodes("south")[0].ID
 		putToken(c, command.Header{}, gallery.AccessToken{Name: "recorded", Node: north, Region: "north"})

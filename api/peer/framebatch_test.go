@@ -7,12 +7,12 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/budget"
 	"loggia/internal/digest"
 	"loggia/internal/inflight"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
@@ -62,7 +62,7 @@ func TestFramesOfAResponseAreBatched(t *testing.T) {
 		"deltas":       {sizes: small, base: &Base{}, batches: []int{1, 1, 1, 1}},
 		"broken reply": {sizes: small, cut: 50, batches: []int{1, 2}, err: wire.ErrTruncated},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var batches []int
 			next := 0
 			a := &frameRequest{room: buffer.New(0).Try(usualRecord), params: FrameParams{Base: c.base}}
@@ -89,7 +89,7 @@ func TestFramesOfAResponseAreBatched(t *testing.T) {
 func TestTheFailureOfABatchIsReturned(t *testing.T) {
 	failure := fmt.Errorf("store frame: %w", io.EOF)
 	for failAt := range 3 { // the first frame, a full buffer and the end
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			calls := 0
 			a := &frameRequest{room: buffer.New(0).Try(usualRecord)}
 			a.fn = func([]replicate.Arrived) error {

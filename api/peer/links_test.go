@@ -9,10 +9,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 type observations chan string
@@ -32,7 +32,7 @@ func TestRequestsFeedTheObserver(t *testing.T) {
 		"a lost connection":  {"|", "suspect"},
 		"no connection":      {"", "down suspect"},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			client := NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) {
 				if c.response == "" {
 					return nil, errors.New("refused")

@@ -4,11 +4,11 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/budget"
 	"loggia/internal/inflight"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 )
 
@@ -22,7 +22,7 @@ func TestRangesOfALongResponseFollowTheWindow(t *testing.T) {
 
 	// One round in which every request is useful widens the window.
 	link := s.directReads.link(member, s.Budget, inflight.Usual)
-	bubble.Test(t, func(*testing.T) {
+	synctest.Test(t, func(*testing.T) {
 		var open []*inflight.Request
 		for range inflight.Usual {
 			open = append(open, link.Begin())

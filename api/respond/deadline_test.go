@@ -9,9 +9,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
@@ -54,7 +54,7 @@ func TestBodiesThatTrickle(t *testing.T) {
 
 // net/http cancels the context of a connection whose read has timed out, so a later request on it would fail.
 func TestConnectionEndsAfterABodyTimesOut(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, time.Millisecond)
 		listener, err := network.Host("node").Listen("80")
 		if err != nil {

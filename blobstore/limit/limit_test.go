@@ -13,7 +13,6 @@ import (
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -28,7 +27,7 @@ func TestContract(t *testing.T) {
 }
 
 func TestRequestsInFlight(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{Requests: 3})
 		s := NewStore(faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Put, Delay: time.Second}), l)
 		start := time.Now()
@@ -79,7 +78,7 @@ func TestRequestsInFlight(t *testing.T) {
 }
 
 func TestRates(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{Upload: 1 << 20, Download: 2 << 20})
 		s := NewStore(memory.New(nil, 0), l)
 		took := func(call func()) time.Duration {

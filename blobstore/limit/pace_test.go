@@ -3,18 +3,18 @@ package limit
 import (
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
-	"loggia/testing/harness/bubble"
 )
 
 // Requests and bytes stay within their rates.
 func TestPace(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := Pace(memory.New(time.Now, 0), Rates{Requests: 10, Bytes: 1 << 20})
 		began := time.Now()
 		for range 50 {
@@ -37,7 +37,7 @@ func TestPace(t *testing.T) {
 
 // A weight multiplies the time that transfers take, starting when it changes.
 func TestPaceWeight(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		weight := int64(1)
 		below := memory.New(time.Now, 0)
 		s := Pace(below, Rates{Requests: 10, Bytes: 1 << 20, Weight: func() int64 { return weight }})

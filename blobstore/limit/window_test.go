@@ -13,7 +13,6 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/internal/budget"
 	"loggia/internal/inflight"
-	"loggia/testing/harness/bubble"
 )
 
 // service simulates a remote store. It serves some requests concurrently, queues others, and throttles beyond a limit.
@@ -67,7 +66,7 @@ func load(t *testing.T, l *Limiter, s blobstore.Store, workers int, d time.Durat
 // Transfers ask the link for their window. It widens for a store that serves more at once, and only for such a store.
 func TestLinkFollowsTheStore(t *testing.T) {
 	for servers, wide := range map[int]bool{2: false, 64: true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			store := NewStore(newService(0, 50*time.Millisecond, servers, 0), New(Options{}))
 			_, link := Paths(store)
 			window := inflight.NewWindow(link, usualWrites, nil)
@@ -98,7 +97,7 @@ func (timingOut) Put(context.Context, string, []byte) error {
 }
 
 func TestTimeoutsHalveTheWindow(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		load(t, l, timingOut{}, 16, time.Second)
 		if _, n := l.Windows(); n != 8 {
@@ -115,7 +114,7 @@ func TestWindowLeavesDescriptors(t *testing.T) {
 }
 
 func TestThrottlingHalvesTheWindow(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		s := newService(50*time.Millisecond, 50*time.Millisecond, 64, 5)
 		tries := &counting{Store: s}
@@ -142,7 +141,7 @@ func (c *counting) Put(ctx context.Context, key string, data []byte) error {
 }
 
 func TestCanceledWaitLeaksNoSlot(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := New(Options{Requests: 1}).reads
 		held, err := w.acquire(t.Context())
 		if err != nil {
@@ -174,7 +173,7 @@ func TestCanceledWaitLeaksNoSlot(t *testing.T) {
 }
 
 func TestWindowObeysTheOption(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, s := New(Options{Requests: 40}), newService(200*time.Millisecond, time.Millisecond, 64, 0)
 		if done := load(t, l, s, 80, time.Millisecond); done != 80 || s.most.Load() != 40 {
 			t.Errorf("%d puts with %d at once, want the limit of 40", done, s.most.Load())

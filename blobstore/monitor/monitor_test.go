@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -70,7 +70,7 @@ func TestReadVerdicts(t *testing.T) {
 		"cut connections": {faults.Rule{Short: true, Keep: 4000, Err: blobstore.ErrUnavailable}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m, store, changes := start(t, pack, otherPack)
 				c.rule.Op = faults.Get
 				store.Add(c.rule)
@@ -100,7 +100,7 @@ func TestReadVerdicts(t *testing.T) {
 }
 
 func TestStoreThatOnlyThrottlesFails(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m, store, _ := start(t)
 		store.Add(faults.Rule{Err: blobstore.ErrThrottled})
 		read(t.Context(), m, identity)
@@ -115,7 +115,7 @@ func TestStoreThatOnlyThrottlesFails(t *testing.T) {
 func TestBriefFaultsLeaveNoVerdict(t *testing.T) {
 	for _, err := range []error{blobstore.ErrForbidden, blobstore.ErrUnavailable, blobstore.ErrThrottled} {
 		for _, rule := range []faults.Rule{{Op: faults.Put, Err: err}, {Op: faults.Get, Err: err}, {Err: err}} {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m, store, changes := start(t, pack)
 				for range 20 { // no write ever succeeds
 					store.Add(rule)
@@ -147,7 +147,7 @@ func TestObjectOrStore(t *testing.T) {
 		"all packs of a tenant":     {[]string{pack, otherPack, otherTenant}, "d/1/p/", true},
 		"the only pack":             {[]string{pack}, pack, false},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m, store, _ := start(t, c.packs...)
 			store.Add(faults.Rule{Op: faults.Get, Contains: c.unreadable, Err: blobstore.ErrUnavailable})
 			read(t.Context(), m, pack)
@@ -173,7 +173,7 @@ func (s *frozenStore) Get(context.Context, string, int64, int64) (io.ReadCloser,
 }
 
 func TestFrozenStoreBlocksFewThreads(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := &frozenStore{thaw: make(chan struct{})}
 		m := New(store, Options{IdentityKey: identity})
 		go m.Run(t.Context())

@@ -7,13 +7,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/retry"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -179,7 +179,7 @@ func (s perObjectLimit) Delete(ctx context.Context, key string) error {
 }
 
 func TestWriteLimitPerObject(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := perObjectLimit{memory.New(time.Now, 0), map[string]time.Time{}}
 		if a, err := Probe(t.Context(), s, Options{}); err != nil || !a.ConditionalPut {
 			t.Errorf("found %+v, %v", a, err)

@@ -14,7 +14,6 @@ import (
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -69,7 +68,7 @@ func TestFullBeforeTheDiskIs(t *testing.T) {
 }
 
 func TestSpaceIsMeasuredAgainBeforeARefusal(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := New(memory.New(nil, 1000), Options{Floor: 300})
 		s.Check(t.Context())
 		if err := errors.Join(s.Put(t.Context(), "a", make([]byte, 500)), s.Delete(t.Context(), "a")); err != nil {
@@ -109,7 +108,7 @@ func TestManyPutsKeepTheFloor(t *testing.T) {
 }
 
 func TestRunFollowsTheStore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		disk := memory.New(nil, 1000)
 		below := faults.New(disk)
 		var changes atomic.Int64
@@ -145,7 +144,7 @@ func (a stubCapacity) Capacity(ctx context.Context) (blobstore.Capacity, error) 
 
 // A network file system can hang and ignore the context. A poll must still end, and leave only one request waiting.
 func TestPollOfAHangingStore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		back := make(chan struct{})
 		var questions atomic.Int64
 		s := New(stubCapacity{answer: func(context.Context) (blobstore.Capacity, error) {

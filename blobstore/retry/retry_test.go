@@ -8,13 +8,13 @@ import (
 	"io"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -99,7 +99,7 @@ func TestEachKindUsesItsRetryPolicy(t *testing.T) {
 		{blobstore.ErrDamaged, 3, 200 * time.Millisecond}, {blobstore.ErrUnavailable, 9, 30 * time.Second},
 		{blobstore.ErrThrottled, 10, 3 * time.Minute}, {errors.New("of no kind"), 9, 30 * time.Second},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			below := faults.New(memory.New(nil, 0), faults.Rule{Err: c.err})
 			o := Default()
 			o.Random = func() float64 { return 0.999 }
@@ -126,7 +126,7 @@ func TestEachKindUsesItsRetryPolicy(t *testing.T) {
 }
 
 func TestWaitEndsWithTheContext(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := New(faults.New(memory.New(nil, 0), faults.Rule{Err: blobstore.ErrThrottled}), Default())
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
@@ -150,7 +150,7 @@ func TestBrokenBodiesResume(t *testing.T) {
 		"at range": {Op: faults.Get, Count: 2, Short: true, Keep: 1, Err: blobstore.ErrUnavailable},
 	} {
 		for _, r := range [][2]int64{{0, -1}, {10, 99_000}, {99_999, -1}, {0, 100_000}} {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				below := faults.New(memory.New(nil, 0), rule)
 				s := New(below, Default())
 				if err := s.Put(t.Context(), "k", data); err != nil {
@@ -185,7 +185,7 @@ func TestOnlyBodyRetriesWithoutProgressAreLimited(t *testing.T) {
 		bytes, calls int
 		err          error
 	}{0: {0, 9, blobstore.ErrUnavailable}, 7: {1000, 143, nil}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Get, Short: true, Keep: keep, Err: blobstore.ErrUnavailable})
 			s := New(below, Default())
 			if err := s.Put(t.Context(), "k", make([]byte, 1000)); err != nil {
@@ -219,7 +219,7 @@ func TestTooLongIsNotRetried(t *testing.T) {
 }
 
 func TestListResumesAfterFailure(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := New(faults.New(memory.New(nil, 0), faults.Rule{Op: faults.List, Count: 3, After: 2, Err: blobstore.ErrUnavailable}), Default())
 		var want, got []string
 		for i := range 10 {
@@ -242,7 +242,7 @@ func TestListResumesAfterFailure(t *testing.T) {
 }
 
 func TestLongListingSurvivesAFailureOnEveryPage(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := Default()
 		o.Unavailable.Attempts = 2
 		s := New(faults.New(memory.New(nil, 0), faults.Rule{Op: faults.List, After: listPage, Count: 3, Err: blobstore.ErrUnavailable}), o)

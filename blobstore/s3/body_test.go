@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // This simulates a transport that keeps reading after Put has returned.
@@ -103,7 +101,7 @@ func TestUploadBodiesAreUnwrapped(t *testing.T) {
 }
 
 func TestWatchCountsOnlyWhileItWaits(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, w := newWatch(t.Context(), time.Minute)
 		defer w.end()
 		for range 10 {

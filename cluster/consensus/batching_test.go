@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // appliedSteps counts how often a node's applied index changes while write runs, and until it has applied the result.
@@ -28,7 +27,7 @@ func appliedSteps(m *member, write func() uint64) (steps int) {
 
 func TestNonVotersGetBatches(t *testing.T) {
 	const nonVoters = 60
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1) // it commits without a round trip
 		leader := l.all[0]
 		for i := range nonVoters {

@@ -5,9 +5,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // taking returns a write that takes some time.
@@ -26,7 +25,7 @@ func TestDiskIsSlowOnlyWhileItsSyncsKeepTakingSeconds(t *testing.T) {
 		"one is fast by accident": {[]time.Duration{4000 * ms, 4000 * ms, 3000 * ms, ms}, 3000 * ms},
 		"it has recovered":        {[]time.Duration{4000 * ms, 4000 * ms, 3000 * ms, ms, ms, ms}, 0},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var m diskMeter
 			for _, d := range c.syncs {
 				var writes sync.WaitGroup
@@ -46,7 +45,7 @@ func TestDiskIsSlowOnlyWhileItsSyncsKeepTakingSeconds(t *testing.T) {
 }
 
 func TestIdleNodeNoticesThatItsDiskHasRecovered(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := newLabIn(t, t.TempDir(), 1, 1).all[0]
 		for range syncStreak {
 			_ = n.stores.write("test", taking(4*time.Second))
@@ -73,7 +72,7 @@ func TestOnlyALeaderWithASuccessorStopsWhenItsDiskPauses(t *testing.T) {
 		"the leader, once all are there": {voters: 3, cutOff: true, stops: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				l := newLab(t, 1, c.voters)
 				n, end := l.all[c.paused], &fatals{}
 				disk := &checked{fatal: end.add, hang: writeTimeout, mustNotWait: n.stores.mustNotWait}

@@ -5,9 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // How long writes may fail at 100 ms round trip.
@@ -20,7 +19,7 @@ func TestWritesResumeAfterLeaderLoss(t *testing.T) {
 	for _, voters := range []int{3, 5} {
 		var took []time.Duration
 		for _, seed := range seeds(t, 100) {
-			bubble.Test(t, func(t *testing.T) { took = append(took, lose(t, seed, voters)) })
+			synctest.Test(t, func(t *testing.T) { took = append(took, lose(t, seed, voters)) })
 		}
 		slices.Sort(took)
 		at := func(part float64) time.Duration { return took[int(part*float64(len(took)-1))].Round(time.Millisecond) }
@@ -58,7 +57,7 @@ func lose(t *testing.T, seed uint64, voters int) time.Duration {
 
 func TestPlannedStopTransfersLeadership(t *testing.T) {
 	for _, seed := range seeds(t, 10) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, seed, 3)
 			old := l.leader()
 			start := time.Now()
@@ -77,7 +76,7 @@ func TestPlannedStopTransfersLeadership(t *testing.T) {
 // A partitioned voter must not block a planned stop.
 func TestTransferFallsBackToReachableVoter(t *testing.T) {
 	for i := range 2 {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, 3)
 			old := l.leader()
 			var others []*member
@@ -104,7 +103,7 @@ func TestTransferFallsBackToReachableVoter(t *testing.T) {
 // A voter that is known to be unreachable must not delay a planned stop.
 func TestTransferSkipsKnownUnreachableVoter(t *testing.T) {
 	for i := range 2 {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, 3)
 			old := l.leader()
 			silent := l.all[(slices.Index(l.all, old)+1+i)%3]
@@ -125,7 +124,7 @@ func TestTransferSkipsKnownUnreachableVoter(t *testing.T) {
 }
 
 func TestRepeatedTransfersToALaggingVoterDoNotBlockWrites(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		leader := l.leader()
 		voters, _, err := leader.transferCandidates()
@@ -154,7 +153,7 @@ func TestRepeatedTransfersToALaggingVoterDoNotBlockWrites(t *testing.T) {
 }
 
 func TestMinorityRejectsWrites(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		l.net.Isolate(old.id)
@@ -178,7 +177,7 @@ func TestMinorityRejectsWrites(t *testing.T) {
 }
 
 func TestNonVoterReplicatesWithoutVoting(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		s := l.add("s", "")
 		if err := l.all[0].AddStandby(t.Context(), s.id, s.id+":raft"); err != nil {

@@ -8,8 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"loggia/testing/harness/bubble"
+	"testing/synctest"
 )
 
 func copyDir(t *testing.T, from string) string {
@@ -35,7 +34,7 @@ func tryOpen(t *testing.T, dir string) (map[uint64]string, error) {
 func TestDamagedLogFileLosesNoWriteSilently(t *testing.T) {
 	var dir string
 	var want map[uint64]string
-	bubble.Test(t, func(bubbleT *testing.T) {
+	synctest.Test(t, func(bubbleT *testing.T) {
 		l := newLabIn(bubbleT, t.TempDir(), 1, 1)
 		for range 12 {
 			l.write(strings.Repeat("x", 1000))
@@ -127,7 +126,7 @@ func recoverAlone(t *testing.T, dir string) {
 
 func TestNodeStopsBeforeItsAppliedEntriesAreOverwritten(t *testing.T) {
 	for _, restarted := range []bool{false, true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLabIn(t, t.TempDir(), 1, 3)
 			holder, rolledBack, absent := l.all[0], l.all[1], l.all[2]
 			if l.leader() != holder {

@@ -6,11 +6,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"loggia/testing/harness/bubble"
 )
 
 // taskRecorder records the runs of the leader tasks on all nodes.
@@ -60,7 +59,7 @@ func (l *lab) lead(d *taskRecorder, body func(context.Context) error) {
 }
 
 func TestLeaderTasksFollowLeadership(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		var d taskRecorder
 		l.lead(&d, untilEnd)
@@ -79,7 +78,7 @@ func TestLeaderTasksFollowLeadership(t *testing.T) {
 }
 
 func TestFailedLeaderTasksTransferLeadership(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		var d taskRecorder
@@ -96,7 +95,7 @@ func TestFailedLeaderTasksTransferLeadership(t *testing.T) {
 }
 
 func TestFailedLeaderTasksRestartOnSingleNode(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		var d taskRecorder
 		times := 0 // needs no lock, because runs do not overlap
@@ -111,7 +110,7 @@ func TestFailedLeaderTasksRestartOnSingleNode(t *testing.T) {
 }
 
 func TestProposeReportsOutcome(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		m := l.leader()
 		if _, _, err := m.Propose(t.Context(), make([]byte, MaxCommand+1)); !errors.Is(err, ErrTooLarge) {
@@ -166,7 +165,7 @@ func TestLeaseLastsAsLongAsFollowersWait(t *testing.T) {
 
 // Options.Begin must run once per term, concurrently with the barrier, and finish before the leader does anything else.
 func TestBegin(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		var voters [][]string

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"loggia/testing/harness/bubble"
 )
 
 // faulty is a store whose writes can be made to fail or hang.
@@ -222,7 +220,7 @@ func TestChecksumIsGolden(t *testing.T) {
 
 // A write that hangs stops the node (C3).
 func TestHungWriteIsFatal(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, f, end := newChecked()
 		f.hang = make(chan struct{})
 		done := make(chan error)

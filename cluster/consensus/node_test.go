@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"io"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestRestartedNodesKeepTheirState(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		for i := range 20 {
 			l.write(fmt.Sprint("entry ", i))
@@ -46,7 +45,7 @@ func TestRestartedNodesKeepTheirState(t *testing.T) {
 }
 
 func TestNodeThatIsFarBehindGetsASnapshot(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		late := l.all[0]
 		if l.leader() == late {
@@ -79,7 +78,7 @@ func TestNodeThatIsFarBehindGetsASnapshot(t *testing.T) {
 }
 
 func TestBootstrapIsDoneOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		if err := l.all[0].Bootstrap(); !errors.Is(err, raft.ErrCantBootstrap) {
 			t.Errorf("the second time: %v", err)

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"loggia/testing/harness/bubble"
 )
 
 // In an idle cluster, followers must learn of a commit one message delay after the writer, without waiting for Raft's
@@ -16,7 +14,7 @@ import (
 func TestFollowersAreNotifiedOfCommits(t *testing.T) {
 	heard, late := 0, 0
 	for _, seed := range seeds(t, 10) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, seed, 3)
 			for range 10 {
 				pause(time.Second)
@@ -51,7 +49,7 @@ func TestNotificationStopsAtAcknowledgedEntry(t *testing.T) {
 	take := func(upTo, committed uint64) {
 		n.acknowledged("b", "", &raft.AppendEntriesRequest{Term: 3, LeaderCommitIndex: committed, Entries: []*raft.Log{{Index: upTo, Term: 2}}})
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, step := range []func(){
 			func() { take(3, 0) },
 			func() { n.commit(3, 5) }, // the follower has entries up to 3
@@ -84,7 +82,7 @@ func TestNoNotificationForEarlierTerm(t *testing.T) {
 	take := func(term, upTo uint64) {
 		n.acknowledged("b", "", &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: upTo, Term: term}}})
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		take(2, 10) // no other follower has this entry
 		n.commit(4, 12)
 		synctest.Wait()

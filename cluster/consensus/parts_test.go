@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
@@ -71,7 +71,7 @@ func TestPartsNeverCommitAConflictingTail(t *testing.T) {
 		"commit index before a part's last": {entriesPerPart + 1, leaderLast, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				l := &lab{t: t, net: simnet.New(1, rtt)}
 				t.Cleanup(l.close)
 				sender, follower := l.add("a", ""), l.add("b", "") // without a configuration, neither starts an election
@@ -98,7 +98,7 @@ func TestPartsNeverCommitAConflictingTail(t *testing.T) {
 }
 
 func TestDeposedLeaderReplacesItsTailInParts(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		deposed := l.leader()
 		shared := deposed.Stats().Last

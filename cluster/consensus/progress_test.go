@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
@@ -35,7 +35,7 @@ func (m *member) offer(data string) {
 
 func TestLeaderThatCannotCommitYields(t *testing.T) {
 	for _, voters := range []int{3, 5} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, voters)
 			first, kept := l.leader(), l.write("acknowledged")
 			l.stallLinks(first, l.all[voters/2:]...) // of 5 voters, one follower still takes entries
@@ -57,7 +57,7 @@ func TestLeaderThatCannotCommitYields(t *testing.T) {
 
 func TestLeaderStaysIfNobodyCouldSucceedIt(t *testing.T) {
 	for _, voters := range []int{1, 2, 3} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, voters)
 			first, term := l.leader(), l.leader().CurrentTerm()
 			l.net.Isolate("c")
@@ -72,7 +72,7 @@ func TestLeaderStaysIfNobodyCouldSucceedIt(t *testing.T) {
 }
 
 func TestYieldsBackOffIfSuccessorsStall(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, yields := newLab(t, 1, 3), map[time.Time]bool{}
 		for _, m := range l.all {
 			l.stallLinks(m, l.all...)
@@ -92,7 +92,7 @@ func TestYieldsBackOffIfSuccessorsStall(t *testing.T) {
 
 // Both followers need more than a minute for the backlog, and a full append would miss its deadline.
 func TestSlowLinksCauseNoElection(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		first, term := l.leader(), l.leader().CurrentTerm()
 		for _, m := range l.all {
@@ -114,7 +114,7 @@ func TestSlowLinksCauseNoElection(t *testing.T) {
 }
 
 func TestSlowSnapshotIsProgress(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		first := l.leader()
 		for range 64 {

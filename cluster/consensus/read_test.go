@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 )
 
@@ -49,7 +49,7 @@ func (h *history) read(ok bool) {
 func TestReadsAreNeverStale(t *testing.T) {
 	var all history
 	for _, seed := range seeds(t, scale.Of(5, 15)) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			h := partitionedReads(t, seed)
 			all.writes, all.reads, all.failed = all.writes+h.writes, all.reads+h.reads, all.failed+h.failed
 		})
@@ -133,7 +133,7 @@ func (l *lab) disturb(ctx context.Context, r *rand.Rand) {
 }
 
 func TestReadOnPartitionedLeaderFailsFast(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		if _, err := old.ReadIndex(t.Context(), old.ask); err != nil {
@@ -161,7 +161,7 @@ func TestReadOnPartitionedLeaderFailsFast(t *testing.T) {
 
 // Voters in a later term may have elected another leader, whose writes this node has not seen.
 func TestVotersOfAnotherTermConfirmNothing(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		for later, want := range map[uint64]error{0: nil, 1: ErrNotLeader} {
@@ -177,7 +177,7 @@ func TestVotersOfAnotherTermConfirmNothing(t *testing.T) {
 }
 
 func TestReadersShareARound(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		m := l.leader()
 		asked := make(chan string, 1000)
@@ -203,7 +203,7 @@ func TestReadersShareARound(t *testing.T) {
 
 // The read index must be that of a command, because the state machine never sees other entries.
 func TestReadIndexIsACommand(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		want := l.write("last")
 		if err := l.leader().TransferLeadership(t.Context()); err != nil { // adds more internal Raft entries
@@ -226,7 +226,7 @@ func TestReadIndexIsACommand(t *testing.T) {
 }
 
 func TestReadIndexLetsTheSlowestVoterRespond(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		l.write("first")
 		m, fast, late := l.leader(), make(chan bool, 1), make(chan error, 1)

@@ -7,9 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // recovered recovers a stopped node as the only voter, with one extra command, and starts it.
@@ -45,7 +44,7 @@ func has(m *member, entry string) bool {
 // Three of five voters are lost. The survivor with the shorter log and older term is recovered. The other survivor must
 // follow it, also after a restart, when Raft loads the snapshot with the highest term.
 func TestRecoveryWithoutQuorum(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 5)
 		l.write("together")
 		l.settle()
@@ -97,7 +96,7 @@ func TestRecoveryWithoutQuorum(t *testing.T) {
 
 // A recovery that is not committed must change nothing.
 func TestRecoveryThatIsNotCommitted(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		l.write("together")
 		l.settle()
@@ -121,7 +120,7 @@ func TestRecoveryThatIsNotCommitted(t *testing.T) {
 
 // Recover must find the entries after the snapshot, and the configuration.
 func TestRecoverFindsEntriesAndServers(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		l.write("before the snapshot")
 		m := l.all[0]
@@ -177,7 +176,7 @@ func TestRecoverRefuses(t *testing.T) {
 
 // A crash can leave the new snapshot next to the old log. The node must start from the snapshot.
 func TestCrashBeforeTheOldLogIsDropped(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		l.write("together")
 		l.settle()

@@ -7,16 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestRestartWithoutQuorumResumesAppliedState(t *testing.T) {
 	for _, withSnapshot := range []bool{false, true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLabIn(t, t.TempDir(), 1, 3)
 			m := l.leader()
 			if withSnapshot {
@@ -45,7 +44,7 @@ func TestRestartWithoutQuorumResumesAppliedState(t *testing.T) {
 }
 
 func TestRestartWithoutValidAppliedIndexIsNotResumed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 1)
 		m := l.all[0]
 		for name, damage := range map[string]func(string) error{
@@ -88,7 +87,7 @@ func TestReplayedEntriesAreSkippedAndDeferSnapshots(t *testing.T) {
 }
 
 func TestAppliedIndexIsNotTrustedAfterARollback(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 1)
 		m := l.all[0]
 		l.write("token created")

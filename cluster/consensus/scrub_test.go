@@ -12,11 +12,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"loggia/testing/harness/bubble"
 )
 
 func noError(t *testing.T, err error) {
@@ -74,7 +73,7 @@ func (inspectingLedger) SnapshotIndex(r io.Reader) (uint64, error) {
 
 // stoppedWithSnapshot returns the directory and state of a voter with a snapshot, and three commands after it.
 func stoppedWithSnapshot(t *testing.T) (dir, snapshot string, state map[uint64]string) {
-	bubble.Test(t, func(bubbleT *testing.T) {
+	synctest.Test(t, func(bubbleT *testing.T) {
 		l := newLabIn(bubbleT, t.TempDir(), 1, 1)
 		m := l.all[0]
 		noError(bubbleT, m.AddStandby(bubbleT.Context(), "z", "z:raft"))
@@ -147,7 +146,7 @@ func TestLeadersSnapshotWithAWrongIndexIsRefused(t *testing.T) {
 }
 
 func TestRunningNodeReplacesDamagedFiles(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 1)
 		m := l.all[0]
 		log := filepath.Join(m.dir, "log.db")
@@ -181,7 +180,7 @@ func TestRunningNodeReplacesDamagedFiles(t *testing.T) {
 }
 
 func TestNodeJoinsDespiteABadEntryOnEachVoter(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		behind := l.add("d", t.TempDir())
 		noError(t, l.leader().AddStandby(t.Context(), "d", "d:raft"))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
@@ -50,7 +49,7 @@ func alone(t *testing.T, log *slog.Logger, end *fatals) *Node {
 
 // A failed write must not be reported as having had no effect. If it reached the disk, it is committed on restart.
 func TestOutcomeOfAFailedWriteIsUnknown(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var end fatals
 		n := alone(t, discard, &end)
 		if err := n.stores.close(); err != nil { // simulates a disk failure
@@ -69,7 +68,7 @@ func TestOutcomeOfAFailedWriteIsUnknown(t *testing.T) {
 
 // Leader tasks that have returned must not restart in the same term when another event wakes the leader.
 func TestFinishedLeaderTasksAreNotRestarted(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var end fatals
 		var d taskRecorder
 		n := alone(t, discard, &end)
@@ -90,7 +89,7 @@ func TestFinishedLeaderTasksAreNotRestarted(t *testing.T) {
 
 // Leader changes must be logged once, at a level that operators see.
 func TestLeaderChangesAreLogged(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var end fatals
 		var out bytes.Buffer // the handler writes one record at a time
 		alone(t, slog.New(slog.NewTextHandler(&out, nil)), &end)

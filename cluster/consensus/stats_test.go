@@ -2,13 +2,12 @@ package consensus
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestStatsOfLeaderAndFollower(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		leader := l.leader()
 		i := l.write("last")

@@ -3,10 +3,10 @@ package consensus
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/sys/unix"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/syscalls"
 )
 
@@ -24,7 +24,7 @@ func TestRaftDirectoryNeedsModesAndSyncs(t *testing.T) {
 }
 
 func TestScrubWithoutDescriptorsFindsNoDamage(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 1)
 		m := l.all[0]
 		l.write("covered")

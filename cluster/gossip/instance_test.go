@@ -4,14 +4,14 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
 func TestMovedNodeSurvivesAndCopiedNodeStops(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Minute) }) // probes outlive memberlist
 		network := simnet.New(1, 10*time.Millisecond)
 		start := func(id, ip string) (*Gossip, *atomic.Bool) {

@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
 func TestMembersOneRotationStepApartCanTalk(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Minute) }) // running probes outlive memberlist
 		network := simnet.New(1, 10*time.Millisecond)
 		a, b := startSim(t, network, "a", "10.0.0.1"), startSim(t, network, "b", "10.0.0.2")

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
@@ -45,7 +45,7 @@ func within(t *testing.T, d time.Duration, what string, ok func() bool) {
 
 // One of three regions is partitioned, on a network with 5% packet loss.
 func TestLivenessFollowsPartition(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Minute) }) // probes that are under way outlive memberlist
 		n := simnet.New(1, 100*time.Millisecond)
 		n.Lose(0.05)

@@ -3,13 +3,12 @@ package port
 import (
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestStalledConnectionsHoldFewBatches(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for range 2 * maxBatches {
 			server, client := net.Pipe()
 			defer client.Close()

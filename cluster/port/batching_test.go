@@ -9,8 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func enabledBatching(conn net.Conn) *batchingConn {
@@ -42,7 +40,7 @@ func batchingPipe(t *testing.T) (*batchingConn, func() ([]byte, int)) {
 }
 
 func TestBatchingJoinsOnlyBulkRecords(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, arrived := batchingPipe(t)
 		for _, step := range []struct {
 			name   string
@@ -71,7 +69,7 @@ func TestBatchingJoinsOnlyBulkRecords(t *testing.T) {
 }
 
 func TestBatchingWithAStalledClient(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		c, record := enabledBatching(near), make([]byte, fullRecord+22)
@@ -86,7 +84,7 @@ func TestBatchingWithAStalledClient(t *testing.T) {
 }
 
 func TestBatchingWriteBehindAStalledOneTimesOut(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		c, record := enabledBatching(near), make([]byte, fullRecord+22)

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
 
@@ -48,7 +47,7 @@ func TestOrderOfAdmission(t *testing.T) {
 		"round-robin":             {nil, []string{"a", "a", "a", "b", "b"}, []string{"a", "b", "a", "b", "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				l := New(Options{Capacity: int64(len(c.held)) + 1})
 				for _, owner := range c.held {
 					hold(t, l, by(owner, 1))
@@ -98,7 +97,7 @@ func TestHeadroomConvergesOnEqualShares(t *testing.T) {
 }
 
 func TestWeights(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{Capacity: 100})
 		if _, err := l.Acquire(t.Context(), by("a", 101)); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("more than the capacity: %v", err)
@@ -119,7 +118,7 @@ func TestWeights(t *testing.T) {
 }
 
 func TestQueueLimits(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{Capacity: 1, MaxWait: time.Minute, MaxQueued: 1})
 		hold(t, l, by("a", 1))
 		go l.Acquire(t.Context(), by("a", 1))
@@ -137,7 +136,7 @@ func TestQueueLimits(t *testing.T) {
 }
 
 func TestEviction(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{Capacity: 4, MaxWait: time.Minute, StallTimeout: 10 * time.Second})
 		var evicted []string
 		idle := func(owner string) *Client {
@@ -168,7 +167,7 @@ func TestEviction(t *testing.T) {
 
 func TestCapacityIsNeverExceededOrLost(t *testing.T) {
 	seed := seeded.Seed(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{Capacity: 50, Headroom: seed%2 == 0, MaxWait: time.Second, MaxQueued: 5})
 		var used atomic.Int64
 		var wg sync.WaitGroup

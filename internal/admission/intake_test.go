@@ -7,13 +7,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
 	for short, interval := range map[bool]time.Duration{false: batchInterval, true: 2 * batchInterval} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			in, began := NewIntake(1), time.Now()
 			in.SetMemoryShort(short)
 			var storm sync.WaitGroup
@@ -41,7 +39,7 @@ func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
 
 func TestReturnsQueueWithoutRefusals(t *testing.T) {
 	for returns, want := range map[int]time.Duration{2000: 999 * batchInterval, 10_000: maxReturnWait} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			in, began := NewIntake(1), time.Now()
 			var all sync.WaitGroup
 			for range returns {
@@ -59,7 +57,7 @@ func TestReturnsQueueWithoutRefusals(t *testing.T) {
 }
 
 func TestBatchNeverSharesACallThatHasBegun(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var b Batcher[time.Time]
 		var callers sync.WaitGroup
 		var calls atomic.Int64
@@ -79,7 +77,7 @@ func TestBatchNeverSharesACallThatHasBegun(t *testing.T) {
 }
 
 func TestQueueOfOtherHandshakesIsBounded(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		in := NewIntake(1)
 		for range handshakesPerCore + 2*maxBacklog {
 			go in.AdmitHandshake(t.Context(), false)

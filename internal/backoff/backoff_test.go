@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestCeilingDoublesAndStops(t *testing.T) {
@@ -45,7 +44,7 @@ func TestNextDrawsBelowTheCeiling(t *testing.T) {
 }
 
 func TestWaitEndsWithTheContext(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := New(Policy{Base: time.Hour, Max: time.Hour}, func() float64 { return 0.999 })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

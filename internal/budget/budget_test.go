@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func join(t *testing.T, b *Budget, memory int64) *Share {
@@ -43,7 +41,7 @@ func TestTransfersConvergeOnEqualShares(t *testing.T) {
 }
 
 func TestTransferWaitsForItsLeastMemory(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const memory = 32 << 20
 		b := New(Limits{Memory: memory, Cores: 2})
 		borrower := join(t, b, 0) // such as the reader whose data the next transfer uploads
@@ -71,7 +69,7 @@ func TestTransferWaitsForItsLeastMemory(t *testing.T) {
 }
 
 func TestReserveWaitsOnlyForItsOwnTransfers(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const memory = 64 << 20
 		b := New(Limits{Memory: memory, Cores: 2})
 		reserve := b.NewReserve()

@@ -5,9 +5,8 @@ import (
 	"math"
 	"runtime/debug"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestAllocationsWaitOnlyForAnOverdueCollection(t *testing.T) {
@@ -25,7 +24,7 @@ func TestAllocationsWaitOnlyForAnOverdueCollection(t *testing.T) {
 		{name: "no limit", heap: heapState{used: 230 * mib, limit: math.MaxInt64, objects: 190 * mib, goal: 150 * mib}, lasts: time.Hour},
 		{name: "live data", heap: heapState{used: 400 * mib, limit: 208 * mib, objects: 352 * mib, goal: 350 * mib}, lasts: time.Hour},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			if c.canceled {

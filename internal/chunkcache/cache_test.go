@@ -11,11 +11,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/chunkcache"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 )
 
 const block = 4096
@@ -233,7 +233,7 @@ func TestPinTakesLittleMemory(t *testing.T) {
 }
 
 func TestFullCacheScansAgainAfterAMinute(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := filled(t, "abcdefghi")
 		pin, err := c.Pin(t.Context(), lengths("abcdefghi"))
 		must(t, err)

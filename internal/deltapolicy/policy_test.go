@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 const (
@@ -55,7 +54,7 @@ func TestChoice(t *testing.T) {
 		{"undecodable deltas, forced", transfer{New(true), slow, -frameBytes, 0}, 0, 0.01},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				if share := c.transfer.run(4 * time.Minute); share < c.least || share > c.most {
 					t.Errorf("%.3f of the requests asked for deltas, want %v to %v", share, c.least, c.most)
 				}
@@ -65,7 +64,7 @@ func TestChoice(t *testing.T) {
 }
 
 func TestFollowsTheLink(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(false)
 		transfer{p, fast, frameBytes, 0}.run(10 * time.Second)
 		waiting, r := p.Begin(t.Context())

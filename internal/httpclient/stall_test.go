@@ -11,10 +11,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/backoff"
-	"loggia/testing/harness/bubble"
 )
 
 type roundTripper func(*http.Request) (*http.Response, error)
@@ -50,7 +50,7 @@ func (slowWriter) Write(p []byte) (int, error) {
 func TestOnlyALackOfProgressIsAStall(t *testing.T) {
 	const almost = 59 * time.Second
 	for last, want := range map[time.Duration]error{almost: nil, 61 * time.Second: ErrStalled} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			client := &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 				io.Copy(slowWriter{}, r.Body) // takes 17 minutes
 				body := &trickle{r.Context(), []time.Duration{almost, almost, last}}
@@ -71,7 +71,7 @@ func TestOnlyALackOfProgressIsAStall(t *testing.T) {
 }
 
 func TestDialMovesPastADeadAddress(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		refused := errors.New("refused")
 		dial := func(ctx context.Context, _, address string) (net.Conn, error) {
 			switch address {

@@ -2,9 +2,8 @@ package inflight
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 const (
@@ -14,7 +13,7 @@ const (
 )
 
 func TestFailuresInFlightTogetherCountOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := &Path{}
 		var open []*Request
 		for range 8 {
@@ -44,7 +43,7 @@ type busyCPU struct{}
 func (busyCPU) Watch() func() float64 { return func() float64 { return 0 } }
 
 func TestBusyMachineDoesNotMakeAStoreDistant(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := NewPath(Options{CPU: busyCPU{}})
 		l.RecordLatency(ms)
 		for range 600 {
@@ -62,7 +61,7 @@ func TestBusyMachineDoesNotMakeAStoreDistant(t *testing.T) {
 
 // Queueing on a saturated link does not raise the latency. A lasting increase does in the end.
 func TestQueueingDoesNotRaiseTheLatency(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := &Path{}
 		l.RecordLatency(20 * ms)
 		for range quietRequests + 1 {
@@ -97,7 +96,7 @@ func TestWorkOfANodeIsNoLatency(t *testing.T) {
 }
 
 func TestTransferOfTheFirstDataIsNoLatency(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := &Path{}
 		l.RecordLatency(ms)
 		r := l.Begin()

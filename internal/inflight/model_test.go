@@ -4,11 +4,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/budget"
 	"loggia/internal/inflight"
-	"loggia/testing/harness/bubble"
 )
 
 const (
@@ -82,7 +82,7 @@ const requestMemory = 2 << 20
 
 // simulate gives the machine a budget with that much memory, and runs a test in virtual time.
 func (m *machine) simulate(t *testing.T, memory int64, test func(*testing.T)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m.budget = budget.New(budget.Limits{Memory: memory, Cores: m.cores, CPU: m})
 		m.random = rand.New(rand.NewPCG(1, 2))
 		test(t)

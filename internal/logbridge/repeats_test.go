@@ -5,13 +5,12 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestAnOfflineNodeIsLoggedOncePerInterval(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, out := recorder(slog.LevelInfo)
 		raft, gossip := HC(l), Writer(l)
 		want := func(lines int, text string) {

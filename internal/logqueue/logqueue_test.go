@@ -8,12 +8,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestHealthyLogIsWrittenAtOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		fmt.Fprintln(New(&log), "line")
 		if log.String() != "line\n" {
@@ -23,7 +21,7 @@ func TestHealthyLogIsWrittenAtOnce(t *testing.T) {
 }
 
 func TestStalledReaderCostsLinesAndNoTime(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, w := io.Pipe()
 		q, began, before := New(w), time.Now(), Dropped()
 		const lineSize, extra = 1 << 10, 7

@@ -8,9 +8,8 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 type client struct {
@@ -32,7 +31,7 @@ func (d *delay) AdmitReturn(context.Context) { time.Sleep(d.Duration) }
 
 // withClient connects to a server that responds with the path: to /plain at once, and to others after a minute.
 func withClient(t *testing.T, test func(client)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		queue := new(delay)
 		c := client{t, near, bufio.NewReader(near), NewPool(far.LocalAddr(), queue, slog.New(slog.DiscardHandler)), make(chan error, 9), queue}

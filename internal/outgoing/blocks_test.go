@@ -7,8 +7,7 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
-
-	"loggia/testing/harness/bubble"
+	"testing/synctest"
 )
 
 func noise(n int) []byte {
@@ -52,7 +51,7 @@ func TestBlocksAreRetried(t *testing.T) {
 		fails int
 		want  int
 	}{{io.ErrUnexpectedEOF, 2, 3}, {io.ErrUnexpectedEOF, 99, maxTries}, {ErrChanged, 99, 1}, {Final{io.ErrNoProgress}, 99, 1}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			tries := 0
 			f := NewBlocks(t.Context(), 9, Scratch{Dir: t.TempDir()}, nil, func([]byte, int64) error {
 				if tries++; tries <= x.fails {

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/diskspace"
 	"loggia/internal/hostfs"
-	"loggia/testing/harness/bubble"
 )
 
 // The watcher of a copy may still run when a test ends, so spaceOf is replaced only once.
@@ -82,7 +82,7 @@ func TestKeep(t *testing.T) {
 		"one connection": {10 << 30, 1, 1, originBlocks},
 		"no room":        {maxReserve + blockSize, 1, 2, 2 * originBlocks},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			fakeFreeSpace(t, c.free)
 			origin, began := &slowOrigin{connections: c.connections}, time.Now()
 			f := origin.keep(t)
@@ -97,7 +97,7 @@ func TestKeep(t *testing.T) {
 
 func TestKeptCopyGivesWay(t *testing.T) {
 	for name, after := range map[string]time.Duration{"during the download": 90 * time.Second, "after it": time.Hour} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			free := fakeFreeSpace(t, 10<<30)
 			origin := &slowOrigin{connections: 99}
 			f := origin.keep(t)
@@ -117,7 +117,7 @@ func TestKeptCopyGivesWay(t *testing.T) {
 }
 
 func TestKeepReportsARefusal(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		fakeFreeSpace(t, 10<<30)
 		if _, err := new(slowOrigin).keep(t).ReadAt(make([]byte, 1), 0); !errors.Is(err, ErrRefused) {
 			t.Error(err)

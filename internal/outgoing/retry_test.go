@@ -3,9 +3,8 @@ package outgoing
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestRetryFor(t *testing.T) {
@@ -19,7 +18,7 @@ func TestRetryFor(t *testing.T) {
 		{errThrottled, time.Second, 0, true},
 		{ErrRefused, time.Second, 10 * time.Minute, true},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			err := (&Client{retryFor: test.limit}).retry(t.Context(), func() error {
 				if time.Since(began) < test.lasts {

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 const day = 24 * time.Hour
@@ -71,7 +70,7 @@ func TestAgree(t *testing.T) {
 		{"nobody answers, and it was right", right, []any{refused, refused}, right, false, trip},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m := &machine{set: x.own}
 				c := m.clock()
 				m.floor = start
@@ -115,7 +114,7 @@ func TestFollowsCorrectedSystemTime(t *testing.T) {
 
 // Agree must change nothing if the node loses leadership meanwhile.
 func TestCanceledAgreeChangesNothing(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := &machine{set: day, floor: start}
 		c := m.clock()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

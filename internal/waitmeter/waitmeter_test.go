@@ -2,13 +2,12 @@ package waitmeter
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestOverlappingWaitsCountOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var m Meter
 		want := func(current, total time.Duration, mostly bool) {
 			t.Helper()

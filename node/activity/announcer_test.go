@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 func problemAlert(operation, id string) gallery.Event {
@@ -65,7 +65,7 @@ func TestManyLongAlertsFitIntoCommands(t *testing.T) {
 }
 
 func TestEventsOfOtherCategoriesCostAnExportNoRaftEntry(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newTestLog(t)
 		l.apply(&command.DiagnosticPut{Setting: gallery.DiagnosticSetting{Scope: "/", Name: "chat", Destination: "chat",
 			Categories: []string{gallery.CategoryAlert}}})

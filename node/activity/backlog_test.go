@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/audit"
@@ -16,7 +17,6 @@ import (
 	"loggia/internal/steady"
 	"loggia/node/activity"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -39,7 +39,7 @@ func TestDownloadsSurviveARestart(t *testing.T) {
 		wantLate  time.Duration
 	}{{"clean stop", true, 3, 0}, {"crash", false, 2, 30 * time.Second}} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m, dir := memservice.New(t), t.TempDir()
 				ref := gallery.VersionRef{ImageRef: m.AddImage().Ref, Version: gallery.Version{Major: 1}}
 				version, err := m.Galleries.UpdateVersion(m.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
@@ -83,7 +83,7 @@ func TestDownloadsSurviveARestart(t *testing.T) {
 }
 
 func TestEventsKeepTheirTimeAcrossARestart(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir, began := t.TempDir(), time.Now()
 		start := func(report nodetest.Log) *activity.Recorder {
 			r := activity.NewRecorder(report, steady.System{}, slog.New(slog.DiscardHandler))

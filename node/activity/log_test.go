@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
@@ -22,7 +23,6 @@ import (
 	"loggia/internal/steady"
 	"loggia/node/activity/destination"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
 
@@ -181,7 +181,7 @@ func TestRecorderCountsEveryRequest(t *testing.T) {
 }
 
 func TestDeliveryResumesOnTheNextLeader(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newTestLog(t)
 		for _, name := range []string{"hangs", "works"} {
 			l.apply(&command.DiagnosticPut{Setting: gallery.DiagnosticSetting{Scope: "/", Name: name, Destination: name,
@@ -225,7 +225,7 @@ func FuzzSegment(f *testing.F) {
 }
 
 func TestDeliveryWaitsAsToldAndKeepsPartialProgress(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newTestLog(t)
 		l.apply(&command.DiagnosticPut{Setting: gallery.DiagnosticSetting{Scope: "/", Name: "slow", Destination: "slow",
 			Categories: gallery.EventCategories()}})

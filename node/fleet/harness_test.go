@@ -25,7 +25,6 @@ import (
 	"loggia/internal/longpoll"
 	"loggia/internal/steady"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 )
 
 // cluster is three nodes of region a on one state machine, in virtual time.
@@ -49,7 +48,7 @@ type testNode struct {
 }
 
 func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{Cluster: controllertest.NewCluster(t, time.Now, 1, command.CurrentVersion), stepDown: func() {}}
 		for i := range 3 {
 			time.Sleep(time.Hour) // so that the nodes' clocks differ

@@ -5,12 +5,12 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	v1 "loggia/api/v1"
-	"loggia/testing/harness/bubble"
 )
 
 type list struct{ problems []v1.Problem }
@@ -22,7 +22,7 @@ type role bool
 func (r role) IsLeader() bool { return bool(r) }
 
 func TestProblemIsLoggedAtItsStartAndEnd(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		source, began := &list{}, time.Now()
 		m := New(Options{Local: []Source{source}, Members: &list{}, Cluster: &list{}, Log: slog.New(slog.NewTextHandler(&log, nil))})
@@ -51,7 +51,7 @@ func TestProblemIsLoggedAtItsStartAndEnd(t *testing.T) {
 
 func TestProblemsOfOtherNodes(t *testing.T) {
 	for leader, series := range map[role]int{true: 3, false: 1} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			shared := ReadsSlow.New(v1.Problem{Subject: "invalid \xff"})
 			hosts := HostsFailed.New(v1.Problem{})
 			m := New(Options{Local: []Source{&list{[]v1.Problem{shared}}}, Cluster: &list{[]v1.Problem{hosts, hosts}}, Raft: leader,
@@ -74,7 +74,7 @@ func TestProblemsOfOtherNodes(t *testing.T) {
 }
 
 func TestRestartIsListedButNotLogged(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		members := &list{[]v1.Problem{NodeProblem(v1.Member{Address: "n"}), LeaderProblem()}}
 		m := New(Options{Members: members, Cluster: &list{}, Log: slog.New(slog.NewTextHandler(&log, nil))})

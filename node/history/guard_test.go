@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
@@ -20,7 +21,6 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node/data/catalog"
-	"loggia/testing/harness/bubble"
 )
 
 func id(n int) string { return fmt.Sprintf("00000001-0000-4000-8000-%012d", n) }
@@ -100,7 +100,7 @@ func (l *leader) loseHead(signed bool) (catalog.Key, catalog.Entry) {
 
 func TestLeaderResumedFromMemoryStops(t *testing.T) {
 	for _, writes := range []int{0, 2, 5, 50} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := newLeader(t)
 			l.write(3)
 			fork := l.m.View().Index()
@@ -122,7 +122,7 @@ func TestLeaderResumedFromMemoryStops(t *testing.T) {
 
 // Release 0.8.0 writes such heads, and so can anyone with access to the store.
 func TestUnsignedHeadIsKeptAndStopsNothing(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLeader(t)
 		fork := l.m.View().Index()
 		key, head := l.loseHead(false)
@@ -140,7 +140,7 @@ func TestUnsignedHeadIsKeptAndStopsNothing(t *testing.T) {
 }
 
 func TestSilentStoreOnlyDelaysRequests(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, began := newLeader(t), time.Now()
 		l.must(errors.Join(l.Held(), l.Admit(t.Context())))
 		if waited := time.Since(began); waited < storeWait || waited > storeWait+time.Second {
@@ -150,7 +150,7 @@ func TestSilentStoreOnlyDelaysRequests(t *testing.T) {
 }
 
 func TestNewerSegmentStopsASoleNode(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, finding := newLeader(t), errors.New("newer")
 		if !errors.Is(l.NewerSegment("main", finding), finding) || !errors.Is(l.Held(), finding) {
 			t.Errorf("the node continues: %v", l.Held())
@@ -159,7 +159,7 @@ func TestNewerSegmentStopsASoleNode(t *testing.T) {
 }
 
 func TestMarksAreBounded(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLeader(t)
 		first := stampOf("", l.m.View(), stampedMarks)
 		for range 2 * gallery.MaxHistoryMarks {
@@ -177,7 +177,7 @@ func TestMarksAreBounded(t *testing.T) {
 
 // The recovered node has just failed to reach the original, whose request then shows that the link is back.
 func TestEarlierReleaseGetsNoResponseBeforeItWasAsked(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLeader(t)
 		l.apply(&command.ClusterSetGeneration{Generation: 2})
 		l.record.Store(&recoveryRecord{Recovery: Recovery{Generation: 2, Node: l.o.Self, Time: time.Now(), Former: []string{"b:1"}}})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
@@ -14,7 +15,6 @@ import (
 	"loggia/gallery"
 	"loggia/node/hostview"
 	"loggia/node/status"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 	"loggia/testing/harness/signer"
 )
@@ -189,7 +189,7 @@ func TestAHostWhoseScopeHasShrunkIsCounted(t *testing.T) {
 }
 
 func TestASignatureCuresARefusal(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		s.publish(1)
 		s.move("stable", 1)

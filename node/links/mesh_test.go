@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // mesh runs the pings and the handover of several nodes in virtual time. A node is a letter: capitals are voters, and W is
@@ -30,7 +30,7 @@ type mesh struct {
 }
 
 func inMesh(t *testing.T, names string, test func(*mesh)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := &mesh{t: t, tables: map[gallery.NodeID]*Table{}, stop: map[gallery.NodeID]func(){}, leaders: names[:1]}
 		for _, name := range names {
 			m.members = append(m.members, Member{ID: gallery.NodeID(name), Voter: name < 'a', Witness: name == 'W'})

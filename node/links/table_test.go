@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
-	"loggia/testing/harness/bubble"
 )
 
 func TestLinkFollowsObservations(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		table := New("A", &meshNode{})
 		expect := func(want string) {
 			t.Helper()
@@ -123,7 +123,7 @@ func FuzzExchange(f *testing.F) {
 }
 
 func TestSoleVoterSharesARecoveryThatNoPingHasSeen(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		table := New("A", &meshNode{})
 		view := View{Members: []Member{{ID: "A", Voter: true}, {ID: "x"}}, Leader: "A"}
 		sharesFailure := func() bool {

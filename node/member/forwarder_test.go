@@ -8,16 +8,16 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
 	"loggia/gallery"
 	"loggia/node/links"
-	"loggia/testing/harness/bubble"
 )
 
 func TestForwardWaitsUntilTheLinkStaysDown(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		go io.Copy(io.Discard, far)
 		table := links.New("0", Roster{Gossip: gossiped{{}, {}}})

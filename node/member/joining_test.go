@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/authn"
@@ -12,7 +13,6 @@ import (
 	"loggia/internal/digest"
 	"loggia/internal/feature"
 	"loggia/node/member"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -87,7 +87,7 @@ func TestEndOfANodeJoinToken(t *testing.T) {
 			f.Apply(&command.AssignmentDelete{Scope: role.Scope, ID: role.ID})
 		}},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := clusterWithCA(t, command.CurrentVersion)
 			owner, _ := authn.From(c.As("", "Owner", "/"))
 			creator := &gallery.Creator{Principal: owner.ID, Token: gallery.TokenID(member.NewID())}
@@ -105,7 +105,7 @@ func TestEndOfANodeJoinToken(t *testing.T) {
 }
 
 func TestJoinTokenOfAnEarlierRelease(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := clusterWithCA(t, feature.NodeJoinTerms-1)
 		revived := newJoinFixture(t, c, nil)
 		revived.expect("")

@@ -4,11 +4,11 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/testing/harness/bubble"
 )
 
 // remoteSite is a follower whose leader is one round trip away and whose entries arrive late.
@@ -43,7 +43,7 @@ func (s *remoteSite) start(t *testing.T, maxStale time.Duration) (r *Reads, stop
 
 func TestAgeCountsFromTheLastLeaderContact(t *testing.T) {
 	for _, roundTrip := range []time.Duration{time.Millisecond, 600 * time.Millisecond} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			site := &remoteSite{roundTrip: roundTrip}
 			r, stop := site.start(t, 20*time.Second)
 			defer stop()
@@ -70,7 +70,7 @@ func TestAgeCountsFromTheLastLeaderContact(t *testing.T) {
 }
 
 func TestContactDoesNotHideABacklog(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, stop := (&remoteSite{lag: time.Minute}).start(t, 10*time.Second)
 		defer stop()
 		time.Sleep(time.Hour)
@@ -81,7 +81,7 @@ func TestContactDoesNotHideABacklog(t *testing.T) {
 }
 
 func TestRefreshIsRareWithoutALimit(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		site := &remoteSite{}
 		r, stop := site.start(t, 0)
 		defer stop()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // group is a Raft group as a follower sees it. Its leader can be responsive, silent or absent.
@@ -63,7 +63,7 @@ func TestReadsReportTheirStaleness(t *testing.T) {
 		{"stale never waits", "stale", group{}, true, nil, 0},
 		{"nonsense", "sometimes", group{leader: "me"}, false, gallery.ErrInvalid, 0},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			g := tc.g
 			r := NewReads("me", &g, forwarder{&g}, time.Time{})
 			time.Sleep(time.Minute) // lets the state age
@@ -87,7 +87,7 @@ func TestReadsReportTheirStaleness(t *testing.T) {
 
 // If a node starts without a leader, its state is as old as its last entry.
 func TestRestartKeepsTheAgeOfTheState(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := group{}
 		r := NewReads("me", &g, forwarder{&g}, time.Now().Add(-time.Hour))
 		if age, stale, err := r.Barrier(t.Context(), "stale"); age != time.Hour || !stale || err != nil {
@@ -101,7 +101,7 @@ func TestRestartKeepsTheAgeOfTheState(t *testing.T) {
 }
 
 func TestCatchUpTimesOutWithoutALeader(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := group{}
 		r := NewReads("me", &g, forwarder{&g}, time.Time{})
 		if r.CaughtUp() {
@@ -118,7 +118,7 @@ func TestCatchUpTimesOutWithoutALeader(t *testing.T) {
 }
 
 func TestStateThatWasNotResumedNeedsALeader(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := group{}
 		r := NewReads("me", &g, forwarder{&g}, time.Time{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -134,7 +134,7 @@ func TestStateThatWasNotResumedNeedsALeader(t *testing.T) {
 }
 
 func TestOnlyTheFirstReadOfAnOutageWaits(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := group{}
 		r := NewReads("me", &g, forwarder{&g}, time.Time{})
 		for i, step := range []struct {

@@ -14,12 +14,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 // leaderOnly lists the code in package node that runs only on the leader, or on a stopped node.
@@ -88,7 +88,7 @@ func (olderLeader) Propose(context.Context, gallery.NodeID, []byte) ([]byte, err
 }
 
 func TestRefusalIsLoggedWithoutFloodingTheLog(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		p := proposer("follower", &quiet{})
 		p.Forwarder, p.Logger = olderLeader{}, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))

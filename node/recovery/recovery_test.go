@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/cluster/consensus"
@@ -16,7 +17,6 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/member"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
@@ -110,7 +110,7 @@ func run(t *testing.T, dir member.Dir, id gallery.NodeID, f func(*consensus.Node
 
 // The recovered node is a non-voter, and the cluster's only other node is lost. It must become a voter and the leader.
 func TestNonVoterCanBeRecovered(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir := member.Dir(t.TempDir())
 		if err := errors.Join(dir.Make(), dir.Save(member.Identity{Node: east, Cluster: gallery.ClusterID(west2), Region: "east", Secret: make([]byte, 32)})); err != nil {
 			t.Fatal(err)

@@ -12,11 +12,10 @@ import (
 	"loggia/api/authn"
 	"loggia/gallery"
 	"loggia/internal/admission"
-	"loggia/testing/harness/bubble"
 )
 
 func TestOnlyPollsAreRefusedUnderOverload(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		handler := New(Options{Intake: admission.NewIntake(1)}).admitHosts(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 		send := func(host, method, path string) *httptest.ResponseRecorder {
 			w, ctx := httptest.NewRecorder(), authn.With(t.Context(), authn.Principal{Host: gallery.HostID(host)})

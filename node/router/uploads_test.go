@@ -11,11 +11,11 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"loggia/api/audit"
 	"loggia/api/peer"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/publish"
 )
 
@@ -78,7 +78,7 @@ func TestHolderThatDoesNotRespond(t *testing.T) {
 			return conn, nil
 		},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			h := forwarder(t, dial)
 			for method, want := range map[string]int{"POST": 503, "GET": http.StatusTeapot, "DELETE": http.StatusTeapot} {
 				w := httptest.NewRecorder()

@@ -2,18 +2,18 @@ package service_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
 func TestCostOfPastPeriods(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const month, onePerDisk = 730 * time.Hour, 1 << 30 / 4096 * gallery.PriceUnit
 		c, start := memservice.New(t), time.Now()
 		image := c.AddImage()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
@@ -11,12 +12,11 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
 func TestDueExpiryPredictsWhatIsRemoved(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := memservice.NewAt(t, command.CurrentVersion)
 		image := c.AddImage()
 		expect := func(want string) v1.DueExpiry {

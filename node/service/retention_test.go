@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/feature"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -45,7 +45,7 @@ func finishInSouth(c *memservice.Cluster) {
 }
 
 func TestRetentionPolicy(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := memservice.NewAt(t, feature.RetentionProtectsReleases-1) // retentionrules_test.go has the later rules
 		image := c.AddImage()
 		var versions []resource.Version

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/audit"
@@ -16,7 +17,6 @@ import (
 	"loggia/node/activity"
 	"loggia/node/nodetest"
 	"loggia/node/service"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -44,7 +44,7 @@ func wantEnforced(t *testing.T, c *memservice.Cluster, image gallery.Image, poli
 
 func TestRetentionDoesNotUndoAHotfix(t *testing.T) {
 	policy := gallery.RetentionPolicy{MaxVersions: 2}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := memservice.New(t)
 		image := c.AddImage()
 		publishInOrder(c, image, 1, 20, 21, 2)
@@ -64,7 +64,7 @@ func TestRetentionDoesNotUndoAHotfix(t *testing.T) {
 		finishInSouth(c)
 		wantDecisions(t, c.Galleries, image, gallery.RetentionPolicy{Keep: 2}, "keep published after", "keep", "keep", "keep", "keep")
 	})
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := memservice.NewAt(t, feature.RetentionKeepsArrivals-1)
 		image := c.AddImage()
 		publishInOrder(c, image, 20, 21, 2)
@@ -73,7 +73,7 @@ func TestRetentionDoesNotUndoAHotfix(t *testing.T) {
 }
 
 func TestRetentionDoesNotUndoARestore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := memservice.New(t)
 		image := c.AddImage()
 		c.Must(c.Galleries.UpdateGallery(c.Operator, image.Ref.GalleryRef, resource.Write{}, func(g *gallery.Gallery) error {
@@ -101,7 +101,7 @@ func TestRetentionDoesNotUndoARestore(t *testing.T) {
 
 func TestRetentionSparesAVersionThatNBDServes(t *testing.T) {
 	for version, served := range map[uint32]string{feature.RetentionSparesUse - 1: "delete", feature.RetentionSparesUse: "keep served"} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := memservice.NewAt(t, version)
 			image := c.AddImage()
 			publishInOrder(c, image, 1, 2, 3)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/authn"
@@ -18,7 +19,6 @@ import (
 	"loggia/internal/steady"
 	"loggia/node/controller/leader"
 	"loggia/node/status"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/signer"
 )
 
@@ -33,7 +33,7 @@ type waveFleet struct {
 func (*waveFleet) ExpiryHeld(context.Context) (bool, error) { return false, nil }
 
 func withWaveFleet(t *testing.T, hosts int, test func(*testing.T, *waveFleet)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &waveFleet{fleet: newFleet(t)}
 		f.stable = resource.ChannelRef{Image: f.image.Ref, Name: "stable"}
 		putInRegions(f.Cluster, f.image, 3, "north", "south") // not complete in south

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
@@ -12,13 +13,12 @@ import (
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 // A single change is sent at once. A burst of changes is sent as one event.
 func TestChangesAreSentAtOnce(t *testing.T) {
 	for after, want := range map[time.Duration]time.Duration{0: minEventInterval, 10 * time.Millisecond: minEventInterval, minEventInterval: minEventInterval, 300 * time.Millisecond: 300 * time.Millisecond} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := state.New()
 			looked := time.Now()
 			v, watch := s.View().Watched()
@@ -38,7 +38,7 @@ func TestChangesAreSentAtOnce(t *testing.T) {
 			}
 		})
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		v, watch := state.New().View().Watched()
 		v.AllVersions()
@@ -113,7 +113,7 @@ func (a *agedOnce) Barrier(context.Context, string) (time.Duration, bool, error)
 }
 
 func TestBusyStreamReportsThatItsStateIsCurrentAgain(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := state.New()
 		b := New(Options{Barrier: &agedOnce{}, Transfers: &Transfers{Clock: steady.System{}}, State: nodetest.State(s.View), Clock: steady.System{}})
 		ctx, cancel := context.WithTimeout(t.Context(), keepAliveInterval/2)

@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // seenCluster has a node for each letter: v is a voter, n a non-voter, V and N are dead, and ? is an unknown voter.
@@ -61,7 +61,7 @@ func TestMemberProblems(t *testing.T) {
 }
 
 func TestNewMemberIsNoProblemAtFirst(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cluster := seenCluster{"vvvv?", true}
 		source := MemberProblems{Self: "0", Raft: cluster, Cluster: cluster, Roster: failedLinks(""), Links: failedLinks("")}
 		first := codesAndNodes(source.Problems())

@@ -2,13 +2,13 @@ package status
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/raftclient"
-	"loggia/testing/harness/bubble"
 )
 
 // replicaState is a state whose view a test replaces.
@@ -25,7 +25,7 @@ func TestSlowStoreDoesNotMakeAReplicaStuck(t *testing.T) {
 		"it waits for its store":        {waitsForStore: true},
 		"an earlier attempt has failed": {waitsForStore: true, attemptFailed: true, stuck: true},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			rows := &replicaState{}
 			s := &StuckReplicas{Region: "a", State: rows, Own: NewRegistry(steady.System{}), Clock: steady.System{}}
 			check := func(r gallery.Replica) (stuck bool) {
@@ -54,7 +54,7 @@ func TestSlowStoreDoesNotMakeAReplicaStuck(t *testing.T) {
 }
 
 func TestBackoffThatOutlastsAnOutageIsNotStuck(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		rows := &replicaState{}
 		s := &StuckReplicas{Region: "a", State: rows, Own: NewRegistry(steady.System{}), Clock: steady.System{}}
 		r := gallery.Replica{Key: gallery.ReplicaKey{Disk: "disk", Region: "a", Slot: 1}, Store: "main", LastError: "no response"}

@@ -2,15 +2,15 @@ package status
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/steady"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 func TestRateAndETA(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := NewRegistry(steady.System{})
 		tr := r.Begin(Key{"d", 1})
 		for i := int64(1); i <= 60; i++ {
@@ -52,7 +52,7 @@ func TestWatchersSeeBeginAndEnd(t *testing.T) {
 
 // The rate of a stalled transfer starts to fall at once and reaches zero.
 func TestStalledRateFallsToZero(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := NewRegistry(steady.System{})
 		tr := r.Begin(Key{"d", 1})
 		for i := int64(1); i <= 30; i++ {
@@ -75,7 +75,7 @@ func TestStalledRateFallsToZero(t *testing.T) {
 
 // Sources in one region share its name, but each has its own rate.
 func TestSourcesOfOneName(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		tr := NewRegistry(steady.System{}).Begin(Key{"d", 1})
 		for i := int64(1); i <= 60; i++ {
 			time.Sleep(time.Second)

@@ -120,7 +120,7 @@ func TestCheckFinds(t *testing.T) {
 
 func TestSourceFinds(t *testing.T) {
 	const (
-		sleeps = `package p; import ("time"; "loggia/testing/harness/bubble"); func TestF(t *testing.T) { bubble.Test(t, func(t *testing.T) { time.Sleep(1) }) }`
+		sleeps = `package p; import ("time"; "testing/synctest"); func TestF(t *testing.T) { synctest.Test(t, func(t *testing.T) { time.Sleep(1) }) }`
 		helper = `package p; import ("time"; "testing/synctest"); var _ = synctest.Wait; func wait() { time.Sleep(1) }`
 	)
 	for name, c := range map[string]struct {
@@ -137,7 +137,6 @@ func TestSourceFinds(t *testing.T) {
 		"virtual sleep":   {"a_test.go", "node", sleeps, ""},
 		"sleep of helper": {"a_test.go", "node", helper, ""},
 		"sleep after it":  {"a_test.go", "node", strings.TrimSuffix(sleeps, "}") + "; time.Sleep(1) }", "wait for a condition"},
-		"bare bubble":     {"a_test.go", "node", `package p; import "testing/synctest"; var f = synctest.Test`, "call bubble.Test"},
 		"skip":            {"a_test.go", "node", `package p; func f(t *testing.T) { t.Skip() }`, "a test that skips"},
 		"damage by hand":  {"a.go", "node", `package p; var x = r.Reason != gallery.ReasonDamaged`, "View.Standing"},
 		"health by hand":  {"a.go", "fsm/state", `package p; var x = near && r.Whole() && !(v.Readable(r))`, "View.Standing"},

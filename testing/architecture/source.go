@@ -22,7 +22,6 @@ func source(fset *token.FileSet, f *ast.File, relPath string) []string {
 	s.pure = s.shipped && in(relPath, []string{"fsm", "gallery"})
 	s.time = imported(f, "time")
 	s.synctest = imported(f, "testing/synctest")
-	s.virtual = imported(f, "loggia/testing/harness/bubble")
 	if slices.Contains(vagueNames, strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")) {
 		s.fault(f.Package, "the file's name names no subject")
 	}
@@ -49,12 +48,12 @@ func imported(f *ast.File, path string) string {
 
 // scan looks for calls that a package may not make.
 type scan struct {
-	fset                    *token.FileSet
-	file                    string // for messages
-	test, shipped, pure     bool
-	time, synctest, virtual string // names of packages time, synctest and bubble
-	bubble                  bool   // inside a call of bubble.Test, or in a helper that may run in one
-	faults                  []string
+	fset                *token.FileSet
+	file                string // for messages
+	test, shipped, pure bool
+	time, synctest      string // the names of these packages
+	bubble              bool   // inside a call of synctest.Test, or in a helper that may run in one
+	faults              []string
 }
 
 func (s *scan) fault(pos token.Pos, what string) {
@@ -72,8 +71,8 @@ func (s *scan) Visit(n ast.Node) ast.Visitor {
 		if s.shipped && n.Recv == nil && n.Name.Name == "init" {
 			s.fault(n.Pos(), "work in init")
 		}
-		// In a file that imports bubble, any function but a test may be a helper that runs inside a bubble.
-		s.bubble = (s.virtual != "" || s.synctest != "") && !isTest(n)
+		// In a file that imports synctest, any function but a test may be a helper that runs inside a bubble.
+		s.bubble = s.synctest != "" && !isTest(n)
 	case *ast.CompositeLit:
 		sel, ok := n.Type.(*ast.SelectorExpr)
 		if ok && s.shipped && s.of(sel, "http") && sel.Sel.Name == "Transport" && s.file != "internal/httpclient/transport.go" {
@@ -82,7 +81,7 @@ func (s *scan) Visit(n ast.Node) ast.Visitor {
 	case *ast.SelectorExpr:
 		s.selector(n)
 	case *ast.CallExpr:
-		if sel, ok := n.Fun.(*ast.SelectorExpr); ok && s.of(sel, s.virtual) && sel.Sel.Name == "Test" {
+		if sel, ok := n.Fun.(*ast.SelectorExpr); ok && s.of(sel, s.synctest) && sel.Sel.Name == "Test" {
 			defer func(was bool) { s.bubble = was }(s.bubble)
 			s.bubble = true
 			for _, arg := range n.Args {
@@ -112,9 +111,7 @@ func (s *scan) selector(sel *ast.SelectorExpr) {
 	case s.of(sel, s.time) && s.pure && slices.Contains(clock, sel.Sel.Name):
 		s.fault(sel.Pos(), "time."+sel.Sel.Name+" in pure code: time comes in the command")
 	case s.of(sel, s.time) && s.test && !s.bubble && sel.Sel.Name == "Sleep":
-		s.fault(sel.Pos(), "time.Sleep in a test, outside bubble.Test: wait for a condition")
-	case s.of(sel, s.synctest) && sel.Sel.Name == "Test" && s.file != "testing/harness/bubble/bubble.go":
-		s.fault(sel.Pos(), "synctest.Test now and then crashes the race detector: call bubble.Test")
+		s.fault(sel.Pos(), "time.Sleep in a test, outside synctest.Test: wait for a condition")
 	case s.test && slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, sel.Sel.Name) && (s.of(sel, "t") || s.of(sel, "f") || s.of(sel, "b")):
 		s.fault(sel.Pos(), "a test that skips: it must fail for want of a server or a right")
 	}

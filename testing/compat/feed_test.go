@@ -4,10 +4,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/harness/bubble"
 )
 
 // pinnedIndexes are the OCI digests of g/i/1.0.0 in the fixtures, by cluster version. An index covers the bytes of the
@@ -28,7 +28,7 @@ var pinnedIndexes = map[uint32]string{
 
 func TestFeedDigestsOfReleasedVersions(t *testing.T) {
 	eachFixture(t, releases, anyStage, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()
 			feed, err := s.client("data/admin.token").CreateFeed(t.Context(), v1.FeedRequest{Name: "golden", Gallery: "g"})

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -16,7 +17,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 )
 
@@ -26,7 +26,7 @@ var stoppedClusters = []string{"1972e91-cluster", "2ed26e89-cluster"}
 // eachStoppedCluster runs test with the 3 nodes of each fixture. None of them is started.
 func eachStoppedCluster(t *testing.T, test func(t *testing.T, west, east, south *server)) {
 	eachFixture(t, stoppedClusters, []string{"cluster"}, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			network := simnet.New(1, 10*time.Millisecond)
 			var nodes []*server
 			for i, region := range []string{"west", "east", "south"} {

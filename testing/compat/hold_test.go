@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/cluster/consensus"
@@ -14,12 +15,11 @@ import (
 	"loggia/gallery"
 	"loggia/node"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 )
 
 func TestHoldKeepsTheReleasedClusterVersion(t *testing.T) {
 	eachFixture(t, releases[len(releases)-1:], anyStage, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			if s.released != command.FloorVersion {
 				t.Fatalf("the last release has cluster version %d: raise command.FloorVersion to it", s.released)
@@ -45,7 +45,7 @@ func TestHoldKeepsTheReleasedClusterVersion(t *testing.T) {
 
 func TestHoldBelowTheFloorIsRefused(t *testing.T) {
 	eachFixture(t, []string{releases[0], releases[len(releases)-2]}, allStages, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			s.options.Cluster.HoldVersion = int(s.released)
 			n, err := s.startNode()

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"go.yaml.in/yaml/v3"
 
@@ -18,12 +19,11 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/apply"
-	"loggia/testing/harness/bubble"
 )
 
 func TestReleasedAgentStateIsTakenOver(t *testing.T) {
 	eachFixture(t, hostReleases, anyStage, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()
 			admin, options, installed := s.client("data/admin.token"), s.releasedAgent(), s.installedFiles()
@@ -110,7 +110,7 @@ func (s *server) checkUntouched(want map[string]os.FileInfo) {
 
 func TestReleasedGalleryFilesApplyWithoutChanges(t *testing.T) {
 	eachFixture(t, hostReleases, anyStage, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()
 			o := apply.Options{Client: s.client("data/admin.token"), InGroup: func(group string) (*client.Client, error) {

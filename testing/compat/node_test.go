@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -23,14 +24,13 @@ import (
 	"loggia/node"
 	"loggia/node/config"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/simnet"
 	"loggia/transfer/pull"
 )
 
 func TestReleasedDataDirectoryServes(t *testing.T) {
 	eachFixture(t, releases, allStages, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()
 			s.checkContent()
@@ -40,7 +40,7 @@ func TestReleasedDataDirectoryServes(t *testing.T) {
 
 func TestReleasedBackupRestores(t *testing.T) {
 	eachFixture(t, releases, anyStage, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			s.restore()
 			defer s.start()()

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"loggia/blobstore/filesystem"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/node/config"
 	"loggia/node/data/keyring"
-	"loggia/testing/harness/bubble"
 )
 
 func TestReleasedCatalogsAreRescued(t *testing.T) {
@@ -23,7 +23,7 @@ func TestReleasedCatalogsAreRescued(t *testing.T) {
 // A node of this release rewrites the entries that it would write differently. That must lose nothing.
 func TestReleasedCatalogsAreRescuedAfterAnUpgrade(t *testing.T) {
 	eachFixture(t, catalogReleases, anyStage, func(t *testing.T, f fixture) {
-		bubble.Test(t, func(t *testing.T) { newServer(t, f).start()() })
+		synctest.Test(t, func(t *testing.T) { newServer(t, f).start()() })
 		f.checkRescue(t)
 	})
 }

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/node/config"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -34,7 +34,7 @@ func (c *cluster) exportedAlerts(path string) (alerts []string) {
 
 // The leader that has announced an outage is not the one that sees its end.
 func TestOutageIsTwoAlertsAcrossAChangeOfLeader(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "alerts")
 		c := foundWith(t, 1, func(m *machine, _ *region) {
 			m.conf.Activity.Destinations = []config.ActivityDestination{{Name: "team", File: file}}

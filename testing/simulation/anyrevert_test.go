@@ -10,9 +10,9 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
 
@@ -59,7 +59,7 @@ func TestRevertOfAnyNodes(t *testing.T) {
 		seed := first + uint64(i)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run TestRevertOfAnyNodes ./testing/simulation", seed)
-			bubble.Test(t, func(t *testing.T) { revertAnyNodes(t, seed) })
+			synctest.Test(t, func(t *testing.T) { revertAnyNodes(t, seed) })
 		})
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
 	fsm "loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 )
 
 // backupDelay covers the rate limit of backups, the poll and the stagger between nodes.
@@ -31,7 +31,7 @@ func (c *cluster) backupProblems() []v1.Problem {
 }
 
 func TestBackupsFollowChangesAndNothingElse(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, ctx := found(t, 1, "a1", "b1"), t.Context()
 		c.prepare()
 		cl := c.client("a")
@@ -65,7 +65,7 @@ func TestBackupsFollowChangesAndNothingElse(t *testing.T) {
 }
 
 func TestDrillDoesNotSilentlyEndBackups(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDrill(t)
 		c := d.production
 		<-time.After(backupDelay)

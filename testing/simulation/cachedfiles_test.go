@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/serve/servetest"
@@ -24,7 +24,7 @@ const contained property = "a fault in a node's cache never reaches a store"
 
 // Every cached segment changes before each publish and before a purge, which both merge segments.
 func TestCachedSegmentsRot(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 2)
 		s.prepare()
 		changed := 0

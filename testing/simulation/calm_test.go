@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
@@ -21,7 +22,6 @@ import (
 	"loggia/internal/deltapolicy"
 	"loggia/node/data/catalog"
 	"loggia/node/health"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/seeded"
 	"loggia/testing/harness/simnet"
@@ -98,7 +98,7 @@ func runCalmSeed(t *testing.T, seed uint64) {
 
 // withCalm runs a test in a new cluster with one of the layouts, while it watches the problems of every node.
 func withCalm(t *testing.T, seed uint64, layouts [][]string, test func(*calm)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &sim{rand: rand.New(rand.NewPCG(seed, 3)), model: model{}, sessions: map[sessionKey]*session{}}
 		c := &calm{sim: s, buckets: map[string]*bucket{}, away: map[*machine]bool{}}
 		names, upgradeIsDue, smallNodes := pick(s, layouts), s.oneIn(2), s.oneIn(2)

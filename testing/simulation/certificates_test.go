@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -22,11 +23,10 @@ import (
 	"loggia/gallery"
 	"loggia/node"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 )
 
 func TestClusterRestartsAfterCertificatesExpired(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1", "a2")
 		members, removed := c.nodes[:3], c.nodes[3]
 		cl := c.client("b")
@@ -65,7 +65,7 @@ func TestClusterRestartsAfterCertificatesExpired(t *testing.T) {
 
 // TestExpiredCAIsReplaced follows "The CA has expired" in docs/operations/certificates.md.
 func TestExpiredCAIsReplaced(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		outdated := c.client("b")
 		defer outdated.Close()
@@ -115,7 +115,7 @@ func TestExpiredCAIsReplaced(t *testing.T) {
 }
 
 func TestKeyRotation(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		oldClient := c.client("b")
 		defer oldClient.Close()

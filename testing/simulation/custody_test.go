@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -22,7 +23,6 @@ import (
 	"loggia/gallery"
 	"loggia/node"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -170,7 +170,7 @@ func TestMovedVersionSurvivesARestore(t *testing.T) {
 		"the original has rotted":    func(s *rot) { s.spoil(s.o.stores[0]) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newRot(t, 1)
 				s.prepare()
 				s.publishOnlyIn("b", servetest.Solid(s.r, 128<<10))
@@ -194,7 +194,7 @@ func TestMovedVersionSurvivesARestore(t *testing.T) {
 
 // Region c had no repository at the time of the backup, and nothing is written to it after the restore.
 func TestRestoreFindsAnUnknownRepository(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
 		cl := s.client("a")
@@ -219,7 +219,7 @@ func TestRestoreFindsAnUnknownRepository(t *testing.T) {
 // Region c had no repository at the time of the backup. A transfer into it has left packs, but no version record.
 // They stay until the repository is used again.
 func TestUnknownRepositoryIsCollectedOnceItIsUsed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
 		s.homeOnly = true
@@ -267,7 +267,7 @@ func TestUnknownRepositoryIsCollectedOnceItIsUsed(t *testing.T) {
 
 // Region c had no repository at the time of the backup, and has the only copy of a later version.
 func TestRestoreLeavesALaterVersionInAnUnknownRepository(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
 		s.homeOnly = true
@@ -299,7 +299,7 @@ func (s *rot) drainFully(from, to string) {
 
 // The only intact copy has been marked for deletion in another region when the damage is found.
 func TestRepairReadsMarkedPacks(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
 		s.require(s.publish(servetest.Solid(s.r, 256<<10), "a", true))
@@ -315,7 +315,7 @@ func TestRepairReadsMarkedPacks(t *testing.T) {
 
 // Two versions in different regions have the same content. One is deleted while the other is silently damaged.
 func TestDeletedTwinIsKeptForRepair(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
 		d := servetest.Solid(s.r, 256<<10)

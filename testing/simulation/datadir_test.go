@@ -12,13 +12,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/node/member"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
 
@@ -26,7 +26,7 @@ import (
 // one other runs, so it wins the election if it starts at all.
 func TestChangedByteStaysOnItsNode(t *testing.T) {
 	random := seeded.Rand(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		victim, behind, witness := c.nodes[0], c.nodes[1], c.nodes[2]
 		c.prepare()

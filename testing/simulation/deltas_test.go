@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -26,7 +27,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/deltapolicy"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/disks"
 	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
@@ -54,7 +54,7 @@ type deltaCluster struct {
 // withDeltaCluster starts a node for each mode, in the regions a, b, c and so on.
 func withDeltaCluster(t *testing.T, modes []string, test func(c *deltaCluster)) {
 	seed := seeded.Seed(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &deltaCluster{cluster: found(t, seed, []string{"a1", "b1", "c1", "d1"}[:len(modes)]...), rand: rand.New(rand.NewPCG(seed, 1))}
 		for i, mode := range modes {
 			c.nodes[i].conf.Checks.Period = 0 // a scrub would repair what a test damages

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
@@ -19,7 +20,6 @@ import (
 	"loggia/node/config"
 	"loggia/node/health"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -106,7 +106,7 @@ func (c *cluster) checkServes(m *machine, e *entry) {
 }
 
 func TestDrillLeavesTheStoresOfProductionAlone(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDrill(t)
 		d.start(d.nodes[0])
 		<-time.After(10 * time.Second)
@@ -128,7 +128,7 @@ func TestDrillLeavesTheStoresOfProductionAlone(t *testing.T) {
 }
 
 func TestDrillWithCopiesOfTheStores(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDrill(t)
 		d.copyStore("a")
 		d.copyStore("b")
@@ -151,7 +151,7 @@ func TestDrillWithCopiesOfTheStores(t *testing.T) {
 }
 
 func TestRestoreWhileTheOriginalIsDown(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDrill(t)
 		d.production.stop(d.production.nodes[0])
 		d.start(d.nodes[0])
@@ -163,7 +163,7 @@ func TestRestoreWhileTheOriginalIsDown(t *testing.T) {
 }
 
 func TestOwnerNoticesThatACopyHasItsStore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newDrill(t)
 		owner, restored := d.production.nodes[0], d.nodes[0]
 		d.net.Cut(restored.ip, owner.ip)

@@ -5,12 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/blobstore/memory"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/simnet"
 )
@@ -23,7 +23,7 @@ func TestClusterThatWasCreatedWithAFastClock(t *testing.T) {
 	var old *cluster
 	var e *entry
 	objects := map[string]map[string]string{}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		<-time.After(lead)
 		old = found(t, 1, threeVoters...)
 		old.prepare()
@@ -36,7 +36,7 @@ func TestClusterThatWasCreatedWithAFastClock(t *testing.T) {
 		}
 	})
 
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, net: simnet.New(1, distance), began: time.Now(), dir: dir, regions: map[string]*region{}}
 		t.Cleanup(c.close)
 		for name, stored := range objects {
@@ -80,7 +80,7 @@ func TestClusterThatWasCreatedWithAFastClock(t *testing.T) {
 
 // Only a new cluster takes a clock that has gone back for the right one.
 func TestOlderClusterKeepsItsTime(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := foundWith(t, 1, func(m *machine, _ *region) { m.skew = -60 * time.Hour }, "a1")
 		m := c.nodes[0]
 		for _, m.skew = range []time.Duration{-40 * time.Hour, -20 * time.Hour, 0, -5 * time.Hour} {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,7 +17,6 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/buffer"
 	"loggia/transfer/publish"
@@ -79,7 +79,7 @@ func (c *cluster) awaitCollection(cl *client.Client, region string, asked v1.Col
 func TestFenceOfACollection(t *testing.T) {
 	for _, killed := range []bool{false, true} {
 		t.Run(fmt.Sprint("killed=", killed), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) { fenceOfACollection(t, killed) })
+			synctest.Test(t, func(t *testing.T) { fenceOfACollection(t, killed) })
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -17,7 +18,6 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/simnet"
 	"loggia/transfer/buffer"
@@ -26,7 +26,7 @@ import (
 
 // inThreeRegions runs a test in a cluster of three voters, of which a1 leads. cl is a client in region a.
 func inThreeRegions(t *testing.T, test func(c *cluster, cl *client.Client)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		c.prepare()
 		cl := c.client("a")

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
@@ -14,7 +15,6 @@ import (
 	"loggia/internal/chunkcache"
 	"loggia/internal/diskspace"
 	"loggia/internal/hostfs"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/publish"
 	"loggia/transfer/serve/servetest"
@@ -22,7 +22,7 @@ import (
 
 // A client that knows only the node with the full index cache notices nothing, as long as that node's neighbor has room.
 func TestNeighborSubstitutesForAFullIndexCache(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		full := map[*machine]*atomic.Bool{}
 		c := foundWith(t, 1, func(m *machine, _ *region) {
 			isFull := new(atomic.Bool)
@@ -92,7 +92,7 @@ func TestNeighborSubstitutesForAFullIndexCache(t *testing.T) {
 }
 
 func TestSharedIndexCacheIsReported(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		c := foundWith(t, 1, func(m *machine, _ *region) { m.conf.IndexCache.Path = dir }, "c1", "c2")
 		second := c.nodes[1]

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -15,7 +16,6 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/publish"
@@ -32,7 +32,7 @@ const (
 // regions fail. Every region must end up with the right bytes.
 func TestLargeSwarm(t *testing.T) {
 	seed := seeded.Seed(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var names, targets []string
 		for i := range swarmRegions {
 			targets = append(targets, string(rune('a'+i)))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,7 +14,6 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/blobstore"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -55,7 +55,7 @@ func TestTransfersResumePastBadLeftovers(t *testing.T) {
 		{"replication, unreadable data pack", "b", "p", unreadable},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newRot(t, 1)
 				s.prepare()
 				store, d, id := s.regions[c.region].store, servetest.Solid(s.r, 256<<10), uuid.NewString()
@@ -100,7 +100,7 @@ func TestTransfersResumePastBadLeftovers(t *testing.T) {
 
 // Only the client is interrupted, so it returns to a session that is still open.
 func TestResumedSessionVerifiesItsPacks(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
 		d, id := servetest.Solid(s.r, 256<<10), uuid.NewString()

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
 
@@ -142,7 +142,7 @@ func runLivenessSeed(t *testing.T, seed uint64) {
 
 // withLiveness runs a test in a new cluster with one of the layouts. Its first node leads.
 func withLiveness(t *testing.T, seed uint64, layouts [][]string, test func(*liveness)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &sim{rand: rand.New(rand.NewPCG(seed, 2)), model: model{}, sessions: map[sessionKey]*session{}}
 		s.cluster = found(t, seed, pick(s, layouts)...)
 		s.operator = &user{name: "operator", token: s.token}

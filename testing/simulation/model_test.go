@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
 
@@ -75,7 +75,7 @@ func TestModel(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 LOGGIA_STEPS=%d go test -tags full -run TestModel ./testing/simulation",
 				seed, steps)
-			bubble.Test(t, func(t *testing.T) { simulate(t, seed, steps) })
+			synctest.Test(t, func(t *testing.T) { simulate(t, seed, steps) })
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -17,7 +18,6 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/publish"
 	"loggia/transfer/serve/servetest"
@@ -93,7 +93,7 @@ func (s *rot) awaitEncryptedRepositories(want ...string) {
 
 // Region b cannot delete at first. Later a restore brings back a state from before the removals.
 func TestRepositoriesOfADeletedSetAreRemovedOnceEmpty(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &rot{o: newOracle(t), r: servetest.Random(t), timeout: 30 * time.Second}
 		s.cluster = foundWith(t, 1, func(m *machine, _ *region) {
 			m.conf.Collection.Period, m.conf.Collection.Grace = time.Minute, 10*time.Second

@@ -26,7 +26,6 @@ import (
 	"loggia/node/data/catalog"
 	"loggia/node/member"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/simnet"
 )
@@ -34,7 +33,7 @@ import (
 // withRelease runs a test on a cluster that has a version in all its regions. Region b must be among them.
 func withRelease(t *testing.T, names []string, test func(c *cluster, e *entry)) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, names...)
 		c.prepare()
 		var e *entry
@@ -520,7 +519,7 @@ func TestLagCrashesAndNATStopNothing(t *testing.T) {
 func TestRestoredClusterAtTheAddressOfAMember(t *testing.T) {
 	for _, isDrill := range []bool{true, false} {
 		t.Run(fmt.Sprint("drill=", isDrill), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d := newDrill(t)
 				c, restored := d.production, d.nodes[0]
 				d.copyStore("a")
@@ -551,7 +550,7 @@ func TestRestoredClusterAtTheAddressOfAMember(t *testing.T) {
 
 // The cluster starts at the last version without history marks. A follower returns with a state from before the upgrade.
 func TestRollingUpgradeStopsNothing(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := foundWith(t, 1, func(m *machine, _ *region) { m.conf.Cluster.HoldVersion = command.FloorVersion }, nodes...)
 		c.prepare()
 		c.asUserIn("a", func(cl *client.Client) { c.publishTo(cl, 1, "a", "b") })

@@ -14,12 +14,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/node/member"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/scale"
 	"loggia/testing/harness/simnet"
@@ -96,7 +96,7 @@ func TestAbsentNodeIsNoFailedLink(t *testing.T) {
 	}
 	for _, layout := range layouts[:scale.Of(1, len(layouts))] {
 		t.Run(layout.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := found(t, 1, layout.nodes...)
 				<-time.After(30 * time.Second)
 				stays := func(m *machine) bool { return !slices.Contains(layout.away, m.name) }
@@ -140,7 +140,7 @@ func TestFailedLinkIsNoAbsentNode(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := found(t, 1, "a1", "a2", "a3")
 				<-time.After(30 * time.Second)
 				fail(c, c.nodes[0], c.nodes[1])
@@ -172,7 +172,7 @@ func TestFailedLinkIsNoAbsentNode(t *testing.T) {
 
 // The health check for pulls agrees with what a pull gets.
 func TestPullCheck(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1")
 		b := c.nodes[1]
 		expect := func(when string, want int, reason string) {

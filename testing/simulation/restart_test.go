@@ -6,11 +6,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // restartWithoutQuorum kills every node and starts only m, which must serve at least the state it had.
@@ -104,7 +104,7 @@ func (c *cluster) waitForAddresses() {
 }
 
 func TestRestartWithoutQuorumServesAppliedState(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		c.prepare()
 		cl := c.client("c")
@@ -134,7 +134,7 @@ func TestRestartWithoutQuorumServesAppliedState(t *testing.T) {
 }
 
 func TestNodesRejoinAtNewAddresses(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		c.prepare()
 		<-time.After(10 * time.Second) // all three become voters

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -13,7 +14,6 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/gallery"
 	"loggia/internal/deltapolicy"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/seeded"
 )
@@ -21,7 +21,7 @@ import (
 // withoutSpareMemory runs a test on nodes whose transfers must share the default pools. Region b is the target.
 func withoutSpareMemory(t *testing.T, names []string, test func(c *deltaCluster)) {
 	seed := seeded.Seed(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		noDeltas := func(m *machine, _ *region) { m.conf.Deltas.Mode = deltapolicy.Never }
 		c := &deltaCluster{cluster: foundWith(t, seed, noDeltas, names...), rand: rand.New(rand.NewPCG(seed, 1))}
 		for _, m := range c.nodes {

@@ -3,15 +3,15 @@ package simulation
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
 // A store stays in use while one of its two nodes can read it (L1).
 func TestOneNodeLosesASharedStore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "c1", "a1", "b1", "b2")
 		c.prepare()
 		cl := c.client("a")

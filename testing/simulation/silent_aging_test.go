@@ -8,17 +8,17 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/serve/servetest"
 )
 
 // A version is defragmented, and further regions are filled from frames that its frame table lacks. All then lose data.
 func TestDefragmentedReplicasRepairEachOther(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
 		s.scatter("a", false)

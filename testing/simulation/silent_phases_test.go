@@ -8,15 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 )
 
 // The only replicas are defragmented, and the new packs are lost during the grace period.
 func TestReplacementsAreLostBeforeTheSweep(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.homeOnly = true
 		s.prepare()

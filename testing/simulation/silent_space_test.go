@@ -6,11 +6,11 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
 	"loggia/blobstore"
-	"loggia/testing/harness/bubble"
 )
 
 const leavesRoom property = "garbage collection leaves room in a store"
@@ -18,7 +18,7 @@ const leavesRoom property = "garbage collection leaves room in a store"
 // Region b's store does not report its capacity. Region a's reports far more than it has, and fails in two ways.
 func TestCollectionLeavesRoom(t *testing.T) {
 	for _, refusal := range refusalsOfFullStores {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newRot(t, 1)
 			s.prepare()
 			s.scatter("a", true)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -23,7 +24,6 @@ import (
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
@@ -53,7 +53,7 @@ func TestSilentFaults(t *testing.T) {
 		seed := first + uint64(i)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run TestSilentFaults ./testing/simulation", seed)
-			bubble.Test(t, func(t *testing.T) { newRot(t, seed).run() })
+			synctest.Test(t, func(t *testing.T) { newRot(t, seed).run() })
 		})
 	}
 }
@@ -61,7 +61,7 @@ func TestSilentFaults(t *testing.T) {
 // The index of a version's only replica is damaged as the last fault. A scrub must rebuild it before anybody reads.
 func TestUnreadIndexHeals(t *testing.T) {
 	for _, collect := range []bool{false, true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newRot(t, 1)
 			s.prepare()
 			s.require(s.publish(servetest.Solid(s.r, 256<<10), "a", false))

@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 	"loggia/testing/harness/simnet"
 )
@@ -29,7 +29,7 @@ func TestWholeSystem(t *testing.T) {
 		troubles = n
 	}
 	t.Logf("LOGGIA_TROUBLES=%d", troubles)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, seed, nodes...)
 		c.prepare()
 		b := &book{}
@@ -57,7 +57,7 @@ func TestNoFalseAlarms(t *testing.T) {
 	first := seeded.Seed(t)
 	for seed := first; seed < first+uint64(setting(t, "LOGGIA_SEEDS", 1)); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c, b := found(t, seed, nodes...), &book{}
 				c.prepare()
 				ctx, cancel := context.WithTimeout(t.Context(), 12*time.Minute)

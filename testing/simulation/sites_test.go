@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,7 +19,6 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/cmd/loggia/workflow/retarget"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/buffer"
 	"loggia/transfer/publish"
@@ -30,7 +30,7 @@ func withSmallSite(t *testing.T, usable int64, names []string, test func(c *delt
 	if usable > 0 {
 		usable += reserve
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		small := func(m *machine, r *region) {
 			m.conf.Stores[0].Reserve = reserve
 			if m.name == "b1" {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
 
 	v1 "loggia/api/v1"
-	"loggia/testing/harness/bubble"
 )
 
 // killAfterRecord kills a node a while after its store has got another version record, which precedes the commit.
@@ -34,7 +34,7 @@ func (c *cluster) countRecords(region string) (n int) {
 
 // The segments of a very large disk need several commands, and its node dies between them.
 func TestCommitInSeveralSteps(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := foundWith(t, 1, func(m *machine, _ *region) { m.splitCommits = true }, "a1", "b1", "c1")
 		c.prepare()
 		cl := c.client("a")

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -22,7 +23,6 @@ import (
 	"loggia/node/member"
 	"loggia/node/operatortoken"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/repository"
 )
 
@@ -73,7 +73,7 @@ func (c *cluster) rejoinOthers() {
 // withReleaseIn2027 is withRelease at a time when generations follow the clock, as they do outside the simulation.
 func withReleaseIn2027(t *testing.T, test func(c *cluster, e *entry)) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
 		c := found(t, 1, soleVoter...)
 		c.prepare()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -17,7 +18,6 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/pack"
 )
@@ -116,7 +116,7 @@ func (c *cluster) deleteObject(s blobstore.Store, key string) error {
 }
 
 func TestLostStoreIsReplaced(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		c.prepare()
 		cl := c.client("a")
@@ -153,7 +153,7 @@ func TestLostStoreIsReplaced(t *testing.T) {
 }
 
 func TestReadRepairsCorruption(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1", "c1")
 		c.prepare()
 		cl := c.client("a")
@@ -199,7 +199,7 @@ func TestReadRepairsCorruption(t *testing.T) {
 
 // A publish sends again what a store has acknowledged and lost. It fails if the store loses everything (D1, D12).
 func TestPublishToAStoreThatLosesWrites(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1")
 		c.prepare()
 		cl := c.client("a")
@@ -223,7 +223,7 @@ func TestPublishToAStoreThatLosesWrites(t *testing.T) {
 
 // A publish that finds a corrupt segment has the index rebuilt, and succeeds.
 func TestPublishWithACorruptIndex(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "a1", "b1")
 		c.prepare()
 		cl := c.client("a")

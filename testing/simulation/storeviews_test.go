@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -17,7 +18,6 @@ import (
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/node/health"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/buffer"
 	"loggia/transfer/publish"
@@ -118,7 +118,7 @@ func TestStoreViewsAndGuardsAgree(t *testing.T) {
 		"no space":       {faults.Rule{Op: faults.Put, Err: blobstore.ErrFull}, "full", "noSpace"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := found(t, 1, "c1", "a1", "b1", "b2")
 				c.prepare()
 				ctx, cl, inB := t.Context(), c.client("a"), c.clientOf("b", c.nodes[2])
@@ -163,7 +163,7 @@ func TestStoreViewsAndGuardsAgree(t *testing.T) {
 // A store that cannot deliver its packs is ok until reads of them have failed for some time. The other store then has
 // the last readable copy, although no view shows that.
 func TestReadableStoreIsNotRemovedAsLost(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := found(t, 1, "c1", "a1", "b1")
 		c.prepare()
 		ctx, cl, inB := t.Context(), c.client("c"), c.client("b")

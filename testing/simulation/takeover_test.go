@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -23,7 +24,6 @@ import (
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
 	"loggia/node/recovery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"
@@ -44,14 +44,14 @@ func TestRestoreOfAnyAge(t *testing.T) {
 		seed := first + uint64(i)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Logf("to repeat: LOGGIA_SEED=%d LOGGIA_SEEDS=1 go test -tags full -run TestRestoreOfAnyAge ./testing/simulation", seed)
-			bubble.Test(t, func(t *testing.T) { restoreAnyAge(t, seed) })
+			synctest.Test(t, func(t *testing.T) { restoreAnyAge(t, seed) })
 		})
 	}
 }
 
 // In this seed, the second backup has versions that the first lacks, and that were deleted later.
 func TestRestoreOfANewerBackup(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { restoreAnyAge(t, 16618955151954472387) })
+	synctest.Test(t, func(t *testing.T) { restoreAnyAge(t, 16618955151954472387) })
 }
 
 func restoreAnyAge(t *testing.T, seed uint64) {
@@ -124,7 +124,7 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 // take the moved versions for deleted ones.
 func TestTakeoverAfterADrain(t *testing.T) {
 	seed := seeded.Seed(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
 		s := &sim{rand: rand.New(rand.NewPCG(seed, 2)), model: model{}, sessions: map[sessionKey]*session{}}
 		s.cluster = found(t, seed, nodes...)

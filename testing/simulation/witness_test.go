@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/node/config"
-	"loggia/testing/harness/bubble"
 )
 
 func TestTwoSitesAndAWitness(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var stores []config.Store
 		c, ctx := foundWith(t, 1, func(m *machine, _ *region) {
 			if m.region == "w" {

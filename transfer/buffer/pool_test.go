@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func get(t *testing.T, p *Pool, n int) *Buffer {
@@ -22,7 +20,7 @@ func get(t *testing.T, p *Pool, n int) *Buffer {
 }
 
 func TestBlocksOverBudget(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(1 << 20)
 		first := get(t, p, 1<<20)
 		var second *Buffer
@@ -42,7 +40,7 @@ func TestBlocksOverBudget(t *testing.T) {
 }
 
 func TestFirstComeFirstServed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(1 << 20)
 		held := get(t, p, 512<<10)
 		var mu sync.Mutex
@@ -72,7 +70,7 @@ func TestFirstComeFirstServed(t *testing.T) {
 }
 
 func TestCancelledWaiterLetsOthersPass(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(1 << 20)
 		held := get(t, p, 512<<10)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -3,13 +3,12 @@ package buffer
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestReserveServesOnlyAfterALongWait(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const large, small = 64 << 10, 8 << 10
 		p := New(large)
 		p.SetReserve(small)
@@ -39,7 +38,7 @@ func TestReserveServesOnlyAfterALongWait(t *testing.T) {
 }
 
 func TestReserveOfAContextServesOnlyItsPool(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, other, reserve := New(minClass), New(minClass), New(minClass)
 		defer p.Try(minClass).Release()
 		defer other.Try(minClass).Release()

@@ -2,11 +2,11 @@ package buffer
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/admission"
 	"loggia/internal/budget"
-	"loggia/testing/harness/bubble"
 )
 
 func TestExtraBuffersLeaveHalfThePoolAndObeyTheSpare(t *testing.T) {
@@ -55,7 +55,7 @@ func TestStalledClientsDoNotKeepOthersFromMemory(t *testing.T) {
 		"extra requests are evicted":    {0, "a", true, 3 * time.Second},
 		"others wait for their timeout": {0, "a", false, admission.StallTimeout},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := NewSpare(c.spare).NewClientPool(18 * size)
 			for {
 				var held *Buffer

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -141,7 +141,7 @@ func TestFramesBeforeAnErrorAreKept(t *testing.T) {
 
 // A batch that waits for a large buffer can be canceled.
 func TestWaitForLargeBufferIsCancelable(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newRegion(t).config(make(disk, 16<<20), nil)
 		c.Scratch = buffer.New(largeBuffer + smallBuffer)
 		s, err := Open(context.Background(), c)

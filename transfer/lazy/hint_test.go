@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"
@@ -129,7 +128,7 @@ func (g *gatedSource) Fetch(ctx context.Context, wants []pull.Want, checked bool
 }
 
 func TestPrefetchGivesWayToReadsAndCannotFailThem(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := publish(t, servetest.Solid(servetest.Random(t), 20*mib))
 		d := s.open(t, t.TempDir(), 64*mib)
 		g := &gatedSource{Source: s, prefetches: make(chan error), reads: make(chan error)}

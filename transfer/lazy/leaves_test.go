@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/manifest"
@@ -195,7 +194,7 @@ func TestSmallDiskNeedsOneRequest(t *testing.T) {
 }
 
 func TestConcurrentReadsShareRequestsForLeaves(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := newModel(t, 300, solid)
 		d := m.open(t)
 		m.check(t, d, 0, 512)

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"
@@ -66,7 +65,7 @@ func TestWaitingNeighborsShareARequest(t *testing.T) {
 		"distant reads":          {[]int64{0, 8, 16}, 3},
 		"more than the limit":    {[]int64{19, 18, 17, 16, 15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0}, 2},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, d := openCounted(t, 5*mib)
 			whileSlotsAreBusy(d, c.steps, func(n int64) { s.check(t, d, n*step, step) })
 			if s.requests.Load() != c.requests {
@@ -77,7 +76,7 @@ func TestWaitingNeighborsShareARequest(t *testing.T) {
 }
 
 func TestDamageFailsOnlyTheReadThatNeedsIt(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const bad = mib + mib/8 // its own span, and so its own frame
 		s, d := openCounted(t, 2*mib)
 		runs, err := d.chunks(t.Context(), bad, bad+1)

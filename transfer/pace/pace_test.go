@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // load keeps a flow busy until ctx ends, and counts the bytes written.
@@ -81,7 +79,7 @@ func TestLimitHolds(t *testing.T) {
 	for _, rate := range []int64{64 << 10, 1_250_000, 12_500_000, 125_000_000} {
 		for _, n := range []int{1, 2, 4, 8} {
 			t.Run(fmt.Sprintf("%d transfers at %d", n, rate), func(t *testing.T) {
-				bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+				synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 					p.Set(map[Key]int64{"node": rate})
 					var all []*load
 					for i := range n {
@@ -105,7 +103,7 @@ func TestLimitHolds(t *testing.T) {
 }
 
 func TestChangeWhileRunning(t *testing.T) {
-	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		l := begin("a", Normal, 4, "pair")
 		time.Sleep(time.Second)
 		for _, rate := range []int64{1_000_000, 20_000_000, 2_000_000} {
@@ -126,7 +124,7 @@ func TestChangeWhileRunning(t *testing.T) {
 }
 
 func TestNestedLimits(t *testing.T) {
-	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"node": 10_000_000, "slow": 1_000_000})
 		slowRate, fast := begin("slow", High, 4, "node", "slow"), begin("fast", Low, 4, "node", "fast")
 		time.Sleep(10 * time.Second)
@@ -136,7 +134,7 @@ func TestNestedLimits(t *testing.T) {
 }
 
 func TestFairness(t *testing.T) {
-	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"node": 12_500_000})
 		one, twelve := begin("one", Normal, 1, "node"), begin("twelve", Normal, 12, "node")
 		time.Sleep(10 * time.Second)
@@ -152,7 +150,7 @@ func TestFairness(t *testing.T) {
 }
 
 func TestPriorities(t *testing.T) {
-	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"node": 10_000_000})
 		low := begin("nightly", Low, 8, "node")
 		time.Sleep(5 * time.Second)
@@ -176,7 +174,7 @@ func TestPriorities(t *testing.T) {
 
 // A higher class's traffic under another limit gives a lower class no credit under this one.
 func TestCreditIsPerBucket(t *testing.T) {
-	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"a": 1_000_000, "b": 100_000_000})
 		begin("elsewhere", High, 4, "b")
 		low, high := begin("low", Low, 4, "a"), begin("high", High, 4, "a")
@@ -187,7 +185,7 @@ func TestCreditIsPerBucket(t *testing.T) {
 }
 
 func TestWaitEndsWithContext(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(nil)
 		p.Set(map[Key]int64{"k": 1})
 		f := p.Flow("f", Normal, "k")
@@ -220,7 +218,7 @@ func TestWaitEndsWithContext(t *testing.T) {
 
 // A clock jump neither stalls transfers nor lifts the limit.
 func TestClockJumps(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		base := time.Now()
 		var jump atomic.Int64
 		p := New(func() time.Duration { return time.Since(base) + time.Duration(jump.Load()) })
@@ -241,7 +239,7 @@ func TestClockJumps(t *testing.T) {
 }
 
 func TestActiveAndStart(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(nil)
 		started := 0
 		p.OnStart(func() { started++ })
@@ -267,7 +265,7 @@ func TestActiveAndStart(t *testing.T) {
 }
 
 func TestReader(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(nil)
 		p.Set(map[Key]int64{"k": 1_000_000})
 		f := p.Flow("f", Normal, "k")

@@ -8,11 +8,11 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
@@ -203,7 +203,7 @@ func (b *blocked) Send(ctx context.Context, _ int, _ []byte) error {
 // synctest fails the test if a goroutine leaks.
 func TestCancelLeavesNothing(t *testing.T) {
 	disk := sparseDisk(seeded.Rand(t), 32<<20)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		opts := testOptions()
 		b := &blocked{newCollector(), make(chan struct{}, opts.InFlight+8)}

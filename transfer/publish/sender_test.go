@@ -5,13 +5,13 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/internal/budget"
 	"loggia/internal/inflight"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
@@ -78,7 +78,7 @@ func TestBatchesFollowTheLinkWithinMemory(t *testing.T) {
 		"little memory":  {100 * ms, 50 * ms, 0, 8 << 20, 6}, // and the worker's own batch
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				pool := buffer.NewSpare(c.spare).NewPool(32 << 20)
 				o := Options{Pool: pool, Workers: 1, InFlight: c.inFlight, TempDir: t.TempDir(), Budget: budget.New(budget.Limits{Cores: 2})}
 				r, err := newRun(&memory{make([]byte, 512)}, o)
@@ -102,7 +102,7 @@ func TestBatchesFollowTheLinkWithinMemory(t *testing.T) {
 
 func TestRefusedBatchIsSentAgainAlone(t *testing.T) {
 	for limit, want := range map[int]error{1: nil, 5: nil, -1: errBusy} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r, err := newRun(&memory{make([]byte, 512)}, Options{Pool: buffer.New(128 << 20), Workers: 1, TempDir: t.TempDir()})
 			if err != nil {
 				t.Fatal(err)

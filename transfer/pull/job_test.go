@@ -5,7 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/serve/servetest"
 )
@@ -38,7 +37,7 @@ func TestLargeSpanTakesSeveralRequests(t *testing.T) {
 }
 
 func TestFullJobsAreNotMerged(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		in, out := make(chan *job, 2), make(chan *job)
 		for i := range byte(cap(in)) {
 			j := newJob(1)

@@ -7,8 +7,8 @@ import (
 	"io"
 	"os"
 	"testing"
+	"testing/synctest"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/serve/servetest"
 )
@@ -37,7 +37,7 @@ func (l *lateTree) Close() error { return nil }
 
 // The manifest of a disk with 1 TB has 1.4 GB. The bubble fails if the stream waits for all of it.
 func TestStreamBeginsBeforeTheManifestEnds(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		block := servetest.Solid(servetest.Random(t), 1<<20)
 		g := rigOf(t, servetest.Disk(bytes.Repeat(block, 2*windowSize>>20)), servetest.Params())
 		source := &lateTree{node: newNode(g.g, g.d), release: make(chan struct{})}

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/internal/budget"
 	"loggia/internal/inflight"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 )
@@ -70,7 +70,7 @@ func TestRequestsFollowTheLinkWithinTheBudget(t *testing.T) {
 		"few descriptors": {budget.Limits{Memory: 640 << 20, Cores: 1, Descriptors: 56}, 0, 7},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				src := &distantSource{first: 200 * ms, rest: ms, stored: stored, refs: []chunk.Ref{ref}}
 				p := newFile(t, int64(len(plain)))
 				p.src = src

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -56,7 +56,7 @@ const (
 func TestNearestSourceIsPreferred(t *testing.T) {
 	var sent [4]int64
 	for range 6 { // one run has so few pieces that their sizes decide the result
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := freshFixture(t, randomDisk(8<<20))
 			p, err := runAndCheck(t, w, nil, completeSources(w, []float64{slow, slow, slow, slow}, 5, 40, 0, 0)...)
 			if err != nil {
@@ -86,7 +86,7 @@ func TestStandbyIsUnusedWithoutLinkCosts(t *testing.T) {
 		"run with a peer": {[]float64{slow, slow, slow, fast}, true, 48 << 20},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := freshFixture(t, randomDisk(c.size))
 				all := completeSources(w, c.rates)
 				if c.peer {
@@ -125,7 +125,7 @@ func TestFarAndFastWins(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newFixture(t, 24<<20)
 				speeds := NewSpeeds()
 				all := completeSources(w, c.rates, c.far...)

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -138,7 +138,7 @@ func (c *counting) hasNew(frames []Arrived, want []chunk.ID) bool {
 
 // The frames before a corrupt one are kept and not requested again. The rest come from another source.
 func TestCorruptFrameInBatch(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // in virtual time no request lags, so none is duplicated
+	synctest.Test(t, func(t *testing.T) { // in virtual time no request lags, so none is duplicated
 		w := newFixture(t, 24<<20)
 		var mu sync.Mutex  // nodes and data are requested concurrently
 		var ids []chunk.ID // the frames of the corrupted batch
@@ -187,7 +187,7 @@ func TestCorruptFrameInBatch(t *testing.T) {
 
 // A source may resend a batch after a corrupt frame, as after a failed direct read. That only wastes bytes.
 func TestResentFramesAreStoredOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // in virtual time no request lags, so none is duplicated
+	synctest.Test(t, func(t *testing.T) { // in virtual time no request lags, so none is duplicated
 		w := newFixture(t, 24<<20)
 		again := map[chunk.ID]int{} // sizes of the valid frames that were resent
 		h := &batchingSource{Source: newRegionSource("a", w.from, w.to), n: 3}
@@ -296,7 +296,7 @@ func TestFailedSourcesBackOff(t *testing.T) {
 		"stalls for ever": {do: func(ctx context.Context, _ int) error { return stall(ctx) }, want: errStalled},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := smallFixture(t, 12<<20)
 				var failed atomic.Int64
 				src := failing(newRegionSource("a", w.from, w.to), func(ctx context.Context, n int) error {
@@ -325,7 +325,7 @@ func TestFailedSourcesBackOff(t *testing.T) {
 
 // A failing source is dropped even if many spans, and so their nodes, are identical.
 func TestFailingSourceWithIdenticalSpans(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		from, to := servetest.New(t, servetest.Memory()), servetest.New(t, servetest.Memory())
 		span := servetest.NewDisk(servetest.Random(t), int(servetest.Params().Span))
 		v := from.Publish(servetest.Disk(bytes.Repeat(span, 6)), servetest.Params())
@@ -346,7 +346,7 @@ func TestFailingSourceWithIdenticalSpans(t *testing.T) {
 // Other sources take over from a source that dies, even if several requests fail at once.
 func TestSourceDiesInTheMiddle(t *testing.T) {
 	for range scale.Of(1, 2) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := smallFixture(t, 24<<20)
 			at := 1 + w.r.IntN(scale.Of(6, 30))
 			dying := altered(newRegionSource("dying", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
@@ -365,7 +365,7 @@ func TestSourceDiesInTheMiddle(t *testing.T) {
 
 func TestCancelLeavesNothingBehind(t *testing.T) {
 	for range scale.Of(1, 3) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := smallFixture(t, 12<<20)
 			ctx, cancel := context.WithCancel(t.Context())
 			at := 1 + w.r.IntN(10)

@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/manifest"
 	"loggia/transfer/serve/servetest"
 )
@@ -45,7 +45,7 @@ func FuzzDecodeHave(f *testing.F) {
 }
 
 func TestShare(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewShare(9)
 		if h := s.Since(t.Context(), Mark{}, time.Hour); !reflect.DeepEqual(h, Have{Mark: Mark{9, 0}}) {
 			t.Errorf("first call returned %+v", h) // returns immediately, so that the caller learns the epoch

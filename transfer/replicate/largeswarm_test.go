@@ -9,9 +9,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -86,7 +86,7 @@ func (s *swarm) start(sites []*site, lifetime map[*site]time.Duration) outcome {
 func TestLargeSwarmIsBounded(t *testing.T) {
 	for _, n := range []int{9, 99} {
 		t.Run(fmt.Sprint(n, " regions"), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := largeSwarmOf(t, n)
 				o := s.start(s.sites[1:], nil)
 				if o.originCopies > 1.7 || o.originUsers > coreSize {
@@ -149,7 +149,7 @@ func TestLargeSwarmWithFaults(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := largeSwarmOf(t, 24)
 				if o := c.run(s, s.sites[1:]); o.originCopies > c.copies || o.duration > c.duration {
 					t.Errorf("want at most %.1f copies from the origin, in %.1f times one copy's time", c.copies, c.duration)
@@ -161,7 +161,7 @@ func TestLargeSwarmWithFaults(t *testing.T) {
 
 // While some node runs an earlier release, no run has an Order, and all regions share the work as that release expects.
 func TestLargeSwarmWithoutOrder(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := largeSwarmOf(t, 12)
 		s.ordered = false
 		if o := s.start(s.sites[1:], nil); o.originCopies > 1.5 || o.mostPeers != 12 {

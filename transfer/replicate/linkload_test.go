@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 )
@@ -40,7 +40,7 @@ func overOneLink(s Source, rate int64, weigh func(request int64) int64, repeated
 }
 
 func TestSmallShareOfFullLinkIsNotLag(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		var repeated atomic.Int64
@@ -57,7 +57,7 @@ func TestSmallShareOfFullLinkIsNotLag(t *testing.T) {
 
 // The connection never stalls, but would need 2 s for each frame.
 func TestSlowConnectionOnIdleLinkIsReplaced(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		inner, last := newRegionSource("only", w.from, w.to), lastChunk(t, w)
@@ -80,7 +80,7 @@ func TestSlowConnectionOnIdleLinkIsReplaced(t *testing.T) {
 
 // All requests are far slower than the source was in an earlier run, for example under a new bandwidth limit.
 func TestLinkThatHasBecomeSlowRepeatsOnePiece(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 8<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		speeds := NewSpeeds()

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
@@ -114,7 +114,7 @@ func (p *pausingTarget) Add(ctx context.Context, kind pack.Kind, lane uint64, st
 }
 
 func TestSlowTargetCausesNoSecondRequest(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		var asked []chunk.ID

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 )
 
@@ -106,7 +106,7 @@ func TestByResponseTime(t *testing.T) {
 
 // After one run has measured two sources, the next reads its trees from the nearer one, although it is listed last.
 func TestTreesComeFromFastestResponder(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 16<<20)
 		w.to.Scratch = buffer.New(64 << 20) // each response uses 5 MiB, and would otherwise wait for memory
 		far, near := newRegionSource("far", w.from, w.to), newRegionSource("near", w.from, w.to)

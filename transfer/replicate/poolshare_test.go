@@ -4,16 +4,16 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/backoff"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 )
 
 func TestSlowRunReturnsMemoryBeyondItsShare(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 16<<20)
 		pool := buffer.New(decodeBufferSize + 3*requestBytes)
 		from := newRegionSource("a", w.from, w.to)
@@ -59,7 +59,7 @@ func TestSlowRunReturnsMemoryBeyondItsShare(t *testing.T) {
 }
 
 func TestHangingSourceDelaysTheManifestOnlyBriefly(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 16<<20)
 		hanging := &source{Source: newRegionSource("a", w.from, w.to), fetch: func(ctx context.Context, _ []chunk.ID, _ pass) ([]chunk.ID, error) {
 			<-ctx.Done()

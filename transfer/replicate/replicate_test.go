@@ -6,10 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
@@ -145,7 +145,7 @@ func TestTargetErrorsAreNotBlamedOnSources(t *testing.T) {
 }
 
 // The next lease adopts the durable packs of an interrupted run, and downloads only the rest.
-func TestResume(t *testing.T) { bubble.Test(t, resumeAfterCrashes) }
+func TestResume(t *testing.T) { synctest.Test(t, resumeAfterCrashes) }
 
 func resumeAfterCrashes(t *testing.T) {
 	w := newFixture(t, scale.Of(32<<20, 64<<20))
@@ -219,7 +219,7 @@ func (h *hastenRecorder) Hasten() {
 
 // Hasten is called once, when all remaining data is in flight but has not arrived.
 func TestHastenIsCalledOnceNearEnd(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // in virtual time, responses arrive only when the dispatcher is idle
+	synctest.Test(t, func(t *testing.T) { // in virtual time, responses arrive only when the dispatcher is idle
 		w := newFixture(t, 24<<20)
 		v := w.to.View()
 		out := w.to.Writer(v)

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/fileio"
 	"loggia/transfer/serve/servetest"
@@ -19,7 +18,7 @@ func TestTransfersIgnoreTheSizeOfTheIndex(t *testing.T) {
 	costs := map[string][]cost{}
 
 	for _, segments := range []int{40, 160} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			store := faults.New(servetest.Memory())
 			from, to := servetest.New(t, servetest.Memory()), servetest.New(t, store)
 			first := from.Publish(disk, servetest.Params())

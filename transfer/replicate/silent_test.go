@@ -3,14 +3,13 @@ package replicate
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // What a canceled Peek has learned spares the run its timeouts, for the trees and for the data.
 func TestSilentSourceRanksLast(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, speeds := smallFixture(t, 1<<20), NewSpeeds()
 		healthy := newRegionSource("b", w.from, w.to)
 		silent := failing(newRegionSource("a", w.from, w.to), func(ctx context.Context, _ int) error {

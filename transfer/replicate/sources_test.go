@@ -8,12 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/internal/steady"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
@@ -92,7 +92,7 @@ func at(s Source, each time.Duration) *source {
 
 // A busy source does not count as failed, and is retried after the delay that it asks for.
 func TestBusySourcesAreAskedLater(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 12<<20)
 		until := time.Now().Add(time.Minute)
 		busy := failing(newRegionSource("a", w.from, w.to), func(context.Context, int) error {
@@ -112,7 +112,7 @@ func TestBusySourcesAreAskedLater(t *testing.T) {
 
 // Pieces that a slow source delays are requested from a faster one, and the slow source is eventually dropped.
 func TestSlowSourcesAreOvertaken(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20) // each response uses 5 MiB
 		fast := at(newRegionSource("fast", w.from, w.to), 20*time.Millisecond)
@@ -132,7 +132,7 @@ func TestSlowSourcesAreOvertaken(t *testing.T) {
 
 // A request on a stalled connection is repeated on another connection, even to the only source.
 func TestLaggingRequestIsRepeated(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		inner := at(newRegionSource("only", w.from, w.to), 5*time.Millisecond)
@@ -169,7 +169,7 @@ func TestLaggingRequestIsRepeated(t *testing.T) {
 
 // A uniformly slow source gets no duplicate requests. Only frames that two requests share arrive twice.
 func TestBandwidthLimitIsNotLag(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		p, err := runAndCheck(t, w, nil, paced(newRegionSource("only", w.from, w.to), slow/8))
@@ -217,7 +217,7 @@ func TestMisbehavingPeers(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := smallFixture(t, 24<<20)
 				began := time.Now()
 				p, err := runAndCheck(t, w, nil, at(newRegionSource("origin", w.from, w.to), 50*time.Millisecond), corrupt(w))
@@ -236,7 +236,7 @@ func TestMisbehavingPeers(t *testing.T) {
 // If no source has a chunk, the run fails in bounded time, even if a peer might still get it.
 func TestChunkMissingFromAllSources(t *testing.T) {
 	for _, peers := range []bool{false, true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := smallFixture(t, 12<<20)
 			h := newRegionSource("origin", w.from, w.to)
 			h.o.Whole = func([]chunk.Ref) bool { return false }
@@ -290,7 +290,7 @@ func TestSourcesComeAndGo(t *testing.T) {
 
 // comeAndGo lets a source hang some time before another one replaces it.
 func comeAndGo(t *testing.T, silent time.Duration) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		began := time.Now()
@@ -340,7 +340,7 @@ func (s *slowTarget) Add(ctx context.Context, kind pack.Kind, lane uint64, store
 // After compaction, a frame can hold chunks of two requests. A chunk that the other request is still storing must not
 // count as missing from the source.
 func TestClaimedChunksAreNotMisses(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		inner := newRegionSource("mixing", w.from, w.to)
@@ -406,7 +406,7 @@ func (w *waiting) Add(ctx context.Context, kind pack.Kind, lane uint64, stored [
 
 // Chunks that were being stored when their source was removed are requested from another source.
 func TestSourceRemovedWhileStoringFrames(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 12<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		began := time.Now()
@@ -486,7 +486,7 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 2<<20)
 		began := time.Now()
 		_, err := runAndCheck(t, w, nil, failing(newRegionSource("a", w.from, w.to), silent), failing(newRegionSource("b", w.from, w.to), silent))
@@ -519,7 +519,7 @@ func TestSilentSourceIsLeftForOneThatResponds(t *testing.T) {
 		"both are slow":    {3 * slow, slow, 3 * slow},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := smallFixture(t, 2<<20)
 				after := func(name string, d time.Duration) Source {
 					return failing(newRegionSource(name, w.from, w.to), func(ctx context.Context, _ int) error { return backoff.Sleep(ctx, d) })

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
 	"loggia/transfer/manifest"
@@ -296,7 +296,7 @@ func (s *swarm) figures(sites ...*site) (sent, took float64) {
 func TestOriginSendsOnce(t *testing.T) {
 	for _, n := range []int{1, 4} {
 		t.Run(fmt.Sprintf("%d regions", n), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				// Each span is one piece. With few pieces, the last ones take a large share of the time.
 				s := newSwarm(t, 64<<20, n)
 				s.all(s.sites[1:]...)
@@ -358,7 +358,7 @@ func (s *swarm) inOtherFrames() *servetest.Region {
 
 // After a defragmentation, the origin has other frames than the disk's frame table lists.
 func TestSwarmSharesOtherFrames(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 32<<20, 3)
 		origin := s.sites[0]
 		rewritten := s.inOtherFrames()
@@ -378,7 +378,7 @@ func TestSwarmSharesOtherFrames(t *testing.T) {
 
 // One region dies halfway without notice, and another joins at that time.
 func TestARegionDiesAndOneJoins(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 48<<20, 4)
 		dying, joining := s.sites[2], s.sites[4]
 		s.sites = s.sites[:4]
@@ -414,7 +414,7 @@ func TestARegionDiesAndOneJoins(t *testing.T) {
 
 // A peer with slow links neither delays the others nor makes them download everything from the origin.
 func TestASlowRegion(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 48<<20, 4)
 		slow := s.sites[4]
 		slow.up.rate, slow.down.rate = swarmRate/10, swarmRate/10

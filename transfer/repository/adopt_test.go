@@ -11,11 +11,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/frame"
@@ -189,7 +189,7 @@ func testAdoptVerifies(t *testing.T, kind pack.Kind) {
 }
 
 func TestAdoptReadsADataPackOncePerHour(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		w := g.writer(t, 1, nil)
 		g.frames(t, 1, 5, 1000)[0].add(t, w, pack.Data)

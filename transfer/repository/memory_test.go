@@ -5,10 +5,10 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 	"weak"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/frame"
 	"loggia/transfer/pack"
@@ -70,7 +70,7 @@ func TestSlowWriterLeavesMemoryToOthers(t *testing.T) {
 		options WriterOptions
 		packs   int64 // uploaded before they were full
 	}{"it yields": {WriterOptions{Yield: true}, 1}, "it prefers spare memory": {WriterOptions{PreferSpare: true}, 0}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			g := newRig(t)
 			pool := buffer.NewSpare(dataBuffer).NewPool(dataBuffer)
 			c.options.Epoch, c.options.Pool = 1, pool

@@ -6,12 +6,12 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/limit"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -101,7 +101,7 @@ func TestOneRequestForAPack(t *testing.T) {
 
 // A slow consumer does not keep a store request open.
 func TestSlowConsumerReleasesRequest(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		locs, packs, r, store := neighbours(t)
 		read := 0
 		err := r.ReadFrames(t.Context(), locs, ReadOptions{}, func(index.Location, []byte, []byte) error {
@@ -124,7 +124,7 @@ func TestSlowConsumerReleasesRequest(t *testing.T) {
 
 // TestOneRequestAtATime reads from a store that allows only one concurrent request.
 func TestOneRequestAtATime(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		locs, _, r, store := neighbours(t)
 		r.Store = limit.NewStore(store, limit.New(limit.Options{Requests: 1}))
 		read := 0

@@ -6,10 +6,10 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/index"
 )
 
@@ -63,7 +63,7 @@ func (b tricklingBody) Read(p []byte) (int, error) {
 }
 
 func TestFramesOfASlowStoreDoNotWaitForABatch(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		locs, _, r, store := neighbours(t)
 		var arrivals []time.Time
 		group := coalesce(locs, 1<<40)[0][:4]

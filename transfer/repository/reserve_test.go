@@ -2,16 +2,16 @@ package repository
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/pack"
 )
 
 // Other work holds the whole pool, and the store needs 10 s for each pack.
 func TestLargeWriteLeavesRoomInTheReserve(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g, pool := newRig(t), buffer.New(dataBuffer)
 		pool.SetReserve(2 * smallBuffer)
 		defer pool.Try(dataBuffer).Release()

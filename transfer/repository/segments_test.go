@@ -12,7 +12,6 @@ import (
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
@@ -25,7 +24,7 @@ func (o *observedKeys) ReadFailed(key string, _ int64, _ error) { *o = append(*o
 
 // A view that verifies on demand replaces a corrupt file. If it cannot, that is no finding until the next view opens.
 func TestCorruptSegmentBehindARun(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		w, frames := g.writer(t, 1, nil), g.frames(t, 3, 3, 100)
 		for _, m := range frames {

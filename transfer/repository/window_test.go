@@ -7,12 +7,12 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/limit"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -66,7 +66,7 @@ func (s *sharedLink) Put(context.Context, string, []byte) error {
 
 // A commit waits for the open packs, and must end within a proxy's usual timeout.
 func TestSlowStoreLimitsWhatAFlushWaitsFor(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		g.repo = g.repo.Over(limit.NewStore(&sharedLink{distant{perPut: 20 * time.Second}}, limit.New(limit.Options{})))
 		g.pool = buffer.NewSpare(16 * dataBuffer).NewPool(5 * dataBuffer)
@@ -108,7 +108,7 @@ func TestUploadsFollowTheLinkWithinMemory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				g := newRig(t)
 				store := &distant{rtt: c.rtt, perPut: c.perPut}
 				g.repo = g.repo.Over(limit.NewStore(store, limit.New(limit.Options{})))

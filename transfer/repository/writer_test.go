@@ -16,7 +16,6 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -266,7 +265,7 @@ func TestManyCheckpointsLeaveFewSegments(t *testing.T) {
 
 // The index is built while its packs are still uploading, but is written to the store only after them.
 func TestIndexIsBuiltDuringUploads(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		w := g.writer(t, 9, nil)
 		arrive := make(chan struct{})
@@ -447,7 +446,7 @@ func TestFailedUploadEndsTheWriter(t *testing.T) {
 
 // Two writers do not deadlock on a pool that is too small for both.
 func TestIdlePackReleasesMemory(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		pool := buffer.New(dataBuffer + 1<<20)
 		writer := func(epoch uint64) *Writer {
@@ -476,7 +475,7 @@ func TestIdlePackReleasesMemory(t *testing.T) {
 
 // Other work holds the whole pool for a minute. Only a frame that fits into no small pack waits for that.
 func TestSmallWriteUsesTheReserve(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g, pool := newRig(t), buffer.New(dataBuffer)
 		pool.SetReserve(2 * smallBuffer)
 		time.AfterFunc(time.Minute, pool.Try(dataBuffer).Release)
@@ -505,7 +504,7 @@ func TestSmallWriteUsesTheReserve(t *testing.T) {
 
 // The writers' data packs fill the pool, and each writer then needs more memory for a node pack.
 func TestWriterFlushesBeforeWaitingForMemory(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		g.pool = buffer.New(4 * dataBuffer)
 		began := time.Now()

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
-	"loggia/testing/harness/bubble"
 )
 
 // fakeARM stores bodies as they are written. A resource named "slow" takes a minute.
@@ -61,7 +61,7 @@ type fixture struct {
 }
 
 func deployTest(t *testing.T, test func(*fixture)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		test(&fixture{t, fakeARM{resources: map[string]Object{}}, template.Target{Subscription: "s", Group: "g", Name: "d", Mode: Incremental}})
 	})
 }

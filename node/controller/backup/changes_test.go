@@ -3,11 +3,11 @@ package backup
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 type fakeState struct {
@@ -34,7 +34,7 @@ func (s *fakeState) change(t *testing.T) {
 }
 
 func TestChangesAreDelayedButNotLost(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, c := newState(), newChanges()
 		for i := range 20 {
 			s.change(t)

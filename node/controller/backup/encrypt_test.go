@@ -18,7 +18,6 @@ import (
 	"loggia/internal/agefile"
 	"loggia/internal/agefile/agetest"
 	"loggia/node/config"
-	"loggia/testing/harness/bubble"
 )
 
 const secretContent = "the cluster's secret"
@@ -95,7 +94,7 @@ func opensWith(path, private string) bool {
 }
 
 func TestEncryptedBackups(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newSharedDirectory(t)
 		first, firstPrivate := agetest.NewKey()
 		second, secondPrivate := agetest.NewKey()
@@ -138,7 +137,7 @@ func TestEncryptedBackups(t *testing.T) {
 }
 
 func TestNodesWithDifferentRecipientsShareADestination(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newSharedDirectory(t)
 		public, _ := agetest.NewKey()
 		d.start(1)

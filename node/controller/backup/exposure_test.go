@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/agefile/agetest"
 	"loggia/node/config"
-	"loggia/testing/harness/bubble"
 )
 
 func TestDestinationInsideAStore(t *testing.T) {
@@ -64,7 +64,7 @@ func TestDestinationInsideAStore(t *testing.T) {
 }
 
 func TestBlankEncryptionStopsPlainBackups(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, file := newSharedDirectory(t), filepath.Join(t.TempDir(), "loggia.yaml")
 		if err := os.WriteFile(file, []byte("data: /d\nregion: west\nbackups:\n  directory: "+d.path+"\n  encryption:\n"), 0o600); err != nil {
 			t.Fatal(err)
@@ -86,7 +86,7 @@ func TestBlankEncryptionStopsPlainBackups(t *testing.T) {
 }
 
 func TestExposureLastsWhilePlainBackupsRemain(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newSharedDirectory(t)
 		d.state.commit(t, func(tx *state.Tx) {
 			state.Put(tx, &gallery.Node{ID: "a", Region: "west", Address: "a:7443"})

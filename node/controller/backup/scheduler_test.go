@@ -17,11 +17,10 @@ import (
 	"loggia/gallery"
 	"loggia/node/config"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 func TestSchedule(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, dir := newState(), t.TempDir()
 		tx := s.Begin(1, 1, time.Now())
 		state.Put(tx, &gallery.Cluster{ID: "0123abcd-0000"})
@@ -138,7 +137,7 @@ func (d *faultyDirectory) read(ctx context.Context, name string) (io.ReadCloser,
 }
 
 func TestUnusableBackupIsReplaced(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
 			if err != nil {
@@ -193,7 +192,7 @@ func newScheduler(t *testing.T, s *fakeState, dir string, reads nodetest.Barrier
 
 func TestBackupAheadOfTheNode(t *testing.T) {
 	for _, cause := range []string{"lag", "partition", "drill"} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, dir := newState(), t.TempDir()
 			b := newScheduler(t, s, dir, func(context.Context) error {
 				if cause == "partition" {
@@ -226,7 +225,7 @@ func TestBackupAheadOfTheNode(t *testing.T) {
 }
 
 func TestHungDestinationIsReported(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := hungDirectory{directory(t.TempDir()), make(chan struct{})}
 		b := newScheduler(t, newState(), string(d.directory), nil)
 		b.destination = d

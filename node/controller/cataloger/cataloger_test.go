@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
@@ -18,7 +19,6 @@ import (
 	"loggia/internal/digest"
 	ct "loggia/node/controller/controllertest"
 	"loggia/node/data/catalog"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/repository"
 )
@@ -47,7 +47,7 @@ func newHarness(t *testing.T, version uint32) *harness {
 }
 
 func scenario(t *testing.T, story func(*testing.T, *harness)) {
-	bubble.Test(t, func(t *testing.T) { story(t, newHarness(t, command.CurrentVersion)) })
+	synctest.Test(t, func(t *testing.T) { story(t, newHarness(t, command.CurrentVersion)) })
 }
 
 func (h *harness) own(generation uint64) {

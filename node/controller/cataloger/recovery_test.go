@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
@@ -17,7 +18,6 @@ import (
 	"loggia/internal/digest"
 	ct "loggia/node/controller/controllertest"
 	"loggia/node/data/catalog"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -27,7 +27,7 @@ var plain = gallery.DomainOf(ct.Tenant)
 func afterRestore(t *testing.T, story func(*testing.T, *recovered)) {
 	for _, version := range []uint32{command.FloorVersion, command.CurrentVersion} {
 		t.Run(fmt.Sprint("cluster version ", version), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				h := &recovered{harness: newHarness(t, version)}
 				h.Do(&command.StoresServed{Node: ct.Node(100), Stores: []gallery.StoreID{ct.Store(1)}})
 				h.remote = &resource.Evidence{}

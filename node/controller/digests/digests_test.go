@@ -22,7 +22,6 @@ import (
 	"loggia/node/controller/controllertest"
 	"loggia/node/nodetest"
 	"loggia/node/status"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -115,7 +114,7 @@ func (r *rig) createFeed(name string) {
 }
 
 func TestEachDiskIsReadOnceWhereItIs(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		for _, major := range []uint32{4, 1, 2} {
 			r.publish(gallery.Version{Major: major}, "north", 1)
@@ -146,7 +145,7 @@ func TestEachDiskIsReadOnceWhereItIs(t *testing.T) {
 }
 
 func TestFailuresShowAndAreRetried(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		reported := func() bool {
 			for _, p := range status.Problems(r.Machine.View(), time.Now()) {

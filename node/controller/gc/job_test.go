@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
@@ -13,7 +14,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/collect"
 	"loggia/transfer/serve/servetest"
@@ -221,7 +221,7 @@ func TestSweepSparesWhatLaterDamageNeeds(t *testing.T) {
 
 // A run and its sweep stay within the request rate.
 func TestRequestsArePaced(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const rate = 10 // per second
 		r := newHarness(t)
 		r.o.Rates = limit.Rates{Requests: rate}
@@ -305,7 +305,7 @@ func TestScheduledRunSkipsAnUnchangedRepository(t *testing.T) {
 }
 
 func TestLongRunShowsItsProgress(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t)
 		r.Publish(1, servetest.Solid(servetest.Random(t), 64<<10))
 		r.Faults.Add(faults.Rule{Op: faults.List, Prefix: r.Repo.Keys.Prefix(), Delay: 10 * time.Second})

@@ -3,13 +3,13 @@ package importer
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/diskformat"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 )
 
 // sizedSnapshot creates a snapshot with a requested size from a disk or an import.
@@ -19,7 +19,7 @@ func (r *rig) sizedSnapshot(disk gallery.DiskID, from *gallery.Import, gib int64
 }
 
 func TestImportedDiskGrows(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.fetch = func(*gallery.Import) (File, error) { return of(content(1 << 20)) }
 		r.stored = func(gallery.DiskID) (File, error) { return of(content(1 << 20)) }
@@ -33,7 +33,7 @@ func TestImportedDiskGrows(t *testing.T) {
 }
 
 func TestGrowingWaitsForReplication(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.stored = func(gallery.DiskID) (File, error) { return nil, &gallery.Error{Kind: gallery.ErrNotFound} }
 		r.AddDisk(1)
@@ -50,7 +50,7 @@ type closable struct{ diskformat.Source }
 func (closable) Close() error { return nil }
 
 func TestContentLargerThanTheRequestedSize(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.fetch = func(*gallery.Import) (File, error) { return closable{diskformat.Assemble(2 << 30)}, nil }
 		r.sizedSnapshot("", &gallery.Import{ID: imp1, URI: "https://a.test/x", Options: gallery.ImportOptions{AsIs: true}}, 1)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/diskformat"
@@ -11,12 +12,11 @@ import (
 	"loggia/gallery"
 	"loggia/internal/outgoing"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 )
 
 func TestMirroredFileOverLimit(t *testing.T) {
 	for _, cause := range []error{&gallery.Error{Kind: gallery.ErrQuota}, outgoing.ErrTooLarge, diskformat.ErrTooLarge} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t)
 			var downloads atomic.Int32
 			r.fetch = func(*gallery.Import) (File, error) {

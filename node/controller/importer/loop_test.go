@@ -17,7 +17,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/outgoing"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 )
 
 func content(n int) []byte {
@@ -33,7 +32,7 @@ func within(d time.Duration) {
 }
 
 func TestSnapshot(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, want := newRig(t), content(3<<20)
 		r.fetch = func(*gallery.Import) (File, error) { return of(want) }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -56,7 +55,7 @@ func TestSnapshot(t *testing.T) {
 
 // The disks of a version are imported independently, and a package may have any length.
 func TestVersion(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, pack, conf := newRig(t), content(1<<20+7), content(13)
 		r.fetch = func(i *gallery.Import) (File, error) {
 			if i.URI == "https://a.test/conf" {
@@ -95,7 +94,7 @@ func TestVersion(t *testing.T) {
 }
 
 func TestTriesAgain(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) {
 			if tries.Add(1) < 4 {
@@ -114,7 +113,7 @@ func TestTriesAgain(t *testing.T) {
 
 // A temporary failure is retried with backoff for an hour, and then becomes permanent.
 func TestTemporaryFailuresTimeOut(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, blobstore.ErrUnavailable }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -148,7 +147,7 @@ func (s slow) ReadAt([]byte, int64) (int, error) {
 
 // The time spent before the first failure does not count toward the retry timeout.
 func TestLongImportIsRetried(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) {
 			f, err := of(content(512))
@@ -187,7 +186,7 @@ func TestPermanentFailures(t *testing.T) {
 		{"a broken qcow2", nil, append([]byte("QFI\xfb\x00\x00\x00\x03"), make([]byte, 504)...), gallery.ReasonSourceInvalid},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				r.fetch = func(*gallery.Import) (File, error) {
 					if test.err != nil {
@@ -223,7 +222,7 @@ func TestStored(t *testing.T) {
 		{"on its way", func(r *rig) { r.Do(&command.VersionPut{Version: controllertest.Version(1, "a", here)}) }, "", ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r, want, tries := newRig(t), content(1<<20), 0
 				r.stored = func(gallery.DiskID) (File, error) {
 					if tries++; tries < 3 {
@@ -253,7 +252,7 @@ func TestStored(t *testing.T) {
 
 // An import whose resource is deleted is canceled without a report.
 func TestDeletedImportIsCanceled(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, errors.New("down") }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -271,7 +270,7 @@ func TestDeletedImportIsCanceled(t *testing.T) {
 
 // If a node stopped after the upload was complete, the next attempt only sends the report.
 func TestResumesAfterACompleteUpload(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return of(content(512)) }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -294,7 +293,7 @@ func TestResumesAfterACompleteUpload(t *testing.T) {
 
 // Data from before and after a change of the source is never mixed.
 func TestASourceThatChangesBetweenTries(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, tries, now := newRig(t), 0, content(1<<20+512)
 		r.fetch = func(*gallery.Import) (File, error) {
 			if tries++; tries > 2 {
@@ -319,7 +318,7 @@ func TestASourceThatChangesBetweenTries(t *testing.T) {
 
 // Exactly one live node runs each import, and another one takes over from a dead node.
 func TestOneLiveNodeRunsEachImport(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		tries, dead, other := map[gallery.NodeID]int{}, map[gallery.NodeID]bool{}, controllertest.Node(2)
 		v := controllertest.NewCluster(t, time.Now, 2, command.CurrentVersion).View()
 		loops := map[gallery.NodeID]*Loop{}

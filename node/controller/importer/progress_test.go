@@ -3,6 +3,7 @@ package importer
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "loggia/api/v1"
@@ -10,11 +11,10 @@ import (
 	"loggia/gallery"
 	"loggia/node/nodetest"
 	"loggia/node/status"
-	"loggia/testing/harness/bubble"
 )
 
 func TestRetryIsReportedUntilTheImportEnds(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, healthy := newRig(t), time.Now().Add(time.Minute)
 		r.fetch = func(*gallery.Import) (File, error) {
 			if time.Now().Before(healthy) {

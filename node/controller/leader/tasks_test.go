@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
@@ -15,7 +16,6 @@ import (
 	"loggia/internal/digest"
 	"loggia/internal/steady"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 // oneNode is a Raft log with one state machine.
@@ -117,7 +117,7 @@ func TestGCClaimsExpireWithoutReplication(t *testing.T) {
 func TestSuccessorWaitsALease(t *testing.T) {
 	const lease, gap = 2 * time.Minute, 10 * time.Minute
 	for _, wrong := range []time.Duration{0, 8 * 24 * time.Hour, -8 * 24 * time.Hour} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			n, l := newNode(t, command.CurrentVersion)
 			silent, heard := n.join(1), n.join(2)
 			n.do(&command.StorePut{Store: gallery.Store{ID: id[gallery.StoreID](300), Region: "a", Name: "main", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}})

@@ -3,12 +3,12 @@ package replication
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 )
 
 // release publishes a version that can become latest.
@@ -45,7 +45,7 @@ func TestAReturningRegionCopiesWhatAliasesNameFirst(t *testing.T) {
 		}, []int{1, 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newHarness(t, 1)
 				defer r.stop()
 				for n := 1; n <= 4; n++ {
@@ -61,7 +61,7 @@ func TestAReturningRegionCopiesWhatAliasesNameFirst(t *testing.T) {
 }
 
 func TestANewReleaseStopsOnlyAReplicationThatHasNotBegun(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		defer r.stop()
 		var behind sync.Once

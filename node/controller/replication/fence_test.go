@@ -7,11 +7,10 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 func TestNoJobStartsDuringTheFenceOfACollection(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 2)
 		r.publish(1, gallery.PriorityNormal)
 		key := r.Replica(1).Repository()

@@ -13,11 +13,10 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/data/stores"
-	"loggia/testing/harness/bubble"
 )
 
 func TestUrgentPreemptsLeastUrgent(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.publish(1, gallery.PriorityLow)
 		r.publish(2, gallery.PriorityNormal)
@@ -53,7 +52,7 @@ func TestUrgentPreemptsLeastUrgent(t *testing.T) {
 func TestIdleNodeAvoidsPreemption(t *testing.T) {
 	for name, works := range map[string]bool{"it works": true, "it does nothing": false} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newHarness(t, 2)
 				r.publish(1, gallery.PriorityLow)
 				r.publish(2, gallery.PriorityLow)
@@ -81,7 +80,7 @@ func TestIdleNodeAvoidsPreemption(t *testing.T) {
 }
 
 func TestEqualPrioritiesDoNotPreempt(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		for n := range 4 {
 			r.publish(n+1, gallery.PriorityHigh)
@@ -101,7 +100,7 @@ func TestEqualPrioritiesDoNotPreempt(t *testing.T) {
 }
 
 func TestPauseAndResume(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.publish(1, "")
 		r.start(1)
@@ -146,7 +145,7 @@ func TestReleaseReportsProgress(t *testing.T) {
 
 // Peers can download pieces from a replication until it ends.
 func TestRunningReplicationIsOfferedToPeers(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.publish(1, gallery.PriorityNormal)
 		r.start(1)
@@ -179,7 +178,7 @@ func TestSpread(t *testing.T) {
 		"one copy is made by one of them": {1, []int{1, 2}, nil, -1, -1, -1, -1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newHarness(t, 2)
 				for _, n := range x.dead {
 					r.dead[node(n)] = true
@@ -213,7 +212,7 @@ func TestSpread(t *testing.T) {
 
 // A job's bandwidth class follows changes of the replica's priority.
 func TestClassFollowsPriority(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.publish(1, gallery.PriorityLow)
 		r.start(1)
@@ -234,7 +233,7 @@ func TestClassFollowsPriority(t *testing.T) {
 // A failure is committed even if its error text is too long or is not valid UTF-8.
 func TestFailureWithAnyErrorText(t *testing.T) {
 	for _, text := range []string{strings.Repeat("\u00fc", 1000), "x" + strings.Repeat("\u00fc", 1000), "\xff"} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newHarness(t, 1)
 			r.fault = errors.New(text)
 			r.publish(1, "")
@@ -251,7 +250,7 @@ func TestFailureWithAnyErrorText(t *testing.T) {
 
 // A restarted node releases a lease that it cannot work on because the store is gone.
 func TestLeaseFromBeforeRestartIsReleased(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.publish(1, "")
 		r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease})
@@ -268,7 +267,7 @@ func TestLeaseFromBeforeRestartIsReleased(t *testing.T) {
 
 // A lease without a job, for example after a failed release, is released and not renewed forever.
 func TestLeaseWithoutJobIsReleased(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		for n := range 3 {
 			r.publish(n+1, "")
@@ -292,7 +291,7 @@ func TestLeaseWithoutJobIsReleased(t *testing.T) {
 
 // If a complete replica exists but cannot be read, attempts back off and the error is committed.
 func TestFailingSourceBacksOff(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.fault = errors.New("the store is down")
 		r.publish(1, "")
@@ -312,7 +311,7 @@ func TestFailingSourceBacksOff(t *testing.T) {
 
 // The lack of a source is committed once, and nothing more until a source appears.
 func TestNoSourceIsCommittedOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.publish(1, "")
 		r.Do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged})
@@ -338,7 +337,7 @@ func TestNoSourceIsCommittedOnce(t *testing.T) {
 // A node can choose a replica from a state that does not show its completion yet.
 func TestOutdatedChoiceLogsNoWarning(t *testing.T) {
 	for refusal, warns := range map[error]bool{gallery.ErrConflict: false, gallery.ErrNotFound: false, gallery.ErrForbidden: true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
 			r := newHarness(t, 1)
 			r.publish(1, "")

@@ -2,17 +2,17 @@ package replication
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/internal/digest"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 )
 
 // The source of the harness keeps jobs busy, and sends nothing to a measurement.
 func TestSilentMeasurementHoldsNothingBack(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		defer r.stop()
 		for n := 1; n <= 20; n++ {
@@ -37,7 +37,7 @@ func TestSilentMeasurementHoldsNothingBack(t *testing.T) {
 }
 
 func TestFailedMeasurementOfAReleaseIsRepeated(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		defer r.stop()
 		r.start(1)
@@ -70,7 +70,7 @@ func TestFailedMeasurementOfAReleaseIsRepeated(t *testing.T) {
 
 func TestBacklogOfSmallDisksIsNotMeasured(t *testing.T) {
 	for stored, want := range map[int64]int{smallDiskBytes - 1: 0, smallDiskBytes: linkSlots} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newHarness(t, 1)
 			defer r.stop()
 			for n := 1; n <= 10; n++ {

@@ -2,18 +2,18 @@ package replication
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 )
 
 func TestSilentSourceKeepsOneLease(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		defer r.stop()
 		r.silent.Store(true)
@@ -46,7 +46,7 @@ func TestSilentSourceKeepsOneLease(t *testing.T) {
 
 func TestJobBesideAStalledOnePrefersSpareMemory(t *testing.T) {
 	for _, stalls := range []bool{false, true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newHarness(t, 1)
 			defer r.stop()
 			r.silent.Store(stalls)
@@ -97,7 +97,7 @@ func TestReplicaWaitsForTheReindexAfterARecovery(t *testing.T) {
 }
 
 func TestLeaseMovesToTheNodeThatReachesTheSource(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 2)
 		defer r.stop()
 		r.silent.Store(true)
@@ -116,7 +116,7 @@ func TestLeaseMovesToTheNodeThatReachesTheSource(t *testing.T) {
 
 func TestReturningLinkEndsTheBackoff(t *testing.T) {
 	for reason, want := range map[gallery.Reason][]int{gallery.ReasonUnreachable: {1}, gallery.ReasonStoreFull: nil} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newHarness(t, 1)
 			defer r.stop()
 			r.publish(1, "")

@@ -2,16 +2,16 @@ package schedule
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // A lease whose release failed is released by Return, even after a checkpoint has renewed it.
 func TestReturnReleasesOrphanedLease(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		k := l.abandonUpload(1)
 		c := &Claims{Self: aNode, Lease: time.Minute, Reports: l, State: l.m}

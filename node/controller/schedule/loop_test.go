@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/machine"
@@ -13,12 +14,11 @@ import (
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 // Poke wakes the loop for events outside the cluster state, such as a store opening.
 func TestPokeEndsIdleWait(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Options{Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})
 		_, watch := machine.New().Watched()
 		began := time.Now()
@@ -36,7 +36,7 @@ func TestPokeEndsIdleWait(t *testing.T) {
 
 // A Poke during the throttle delay starts the next step immediately.
 func TestPokeBypassesThrottle(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := state.New()
 		tx := s.Begin(1, 1, time.Now())
 		state.Put(tx, &gallery.Cluster{Version: 9})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
@@ -12,7 +13,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/steady"
-	"loggia/testing/harness/bubble"
 )
 
 const (
@@ -77,7 +77,7 @@ func (l *log) abandonUpload(n int) gallery.RepositoryKey {
 
 // A node that restarts far more often than the job's period still runs the job on time.
 func TestRestartsPostponeNothing(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		k := l.abandonUpload(1)
 		began := time.Now()
@@ -110,7 +110,7 @@ func TestRestartsPostponeNothing(t *testing.T) {
 
 // Garbage keeps the time of the first tombstone when more are added.
 func TestBeginnings(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		if b := Beginnings(l.m.View(), aStore); len(b) != 0 {
 			t.Errorf("an empty store has %v", b)

@@ -4,18 +4,18 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 func TestReconcilerWakesOnChangePokeAndTimeout(t *testing.T) {
 	// A step takes 100 ms, so the throttle delays the change at 1 s until 2 s. It does not delay the poke at 2.5 s.
 	for throttle, want := range map[bool][]int64{false: {0, 1000, 2500, 12600}, true: {0, 2000, 2500, 12600}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, trigger, began := state.New(), NewTrigger(), time.Now()
 			time.AfterFunc(time.Second, func() {
 				tx := s.Begin(1, 1, time.Time{})
@@ -44,7 +44,7 @@ func TestReconcilerWakesOnChangePokeAndTimeout(t *testing.T) {
 }
 
 func TestHintsWaitForTheThrottle(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		trigger, hints, began := NewTrigger(), NewTrigger(), time.Now()
 		// A step takes 100 ms. The second hint shares the step of a poke, and the third comes after the throttle.
 		time.AfterFunc(time.Second, hints.Poke)

@@ -11,11 +11,10 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 func TestWorkersFollowTheListedKeys(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, events := state.New(), make(chan string, 16)
 		ctx, stop := context.WithCancel(t.Context())
 		go func() {

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -52,7 +52,7 @@ func TestDiskIsAdoptedWithoutAWrite(t *testing.T) {
 }
 
 func TestAdoptionWaitsForTheFenceOfACollection(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, stored := forgotten(t)
 		claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim
 		r.Do(&command.RepositoryFence{Repository: r.Key, Claim: claim.Epoch, For: 20 * time.Second})

@@ -15,7 +15,6 @@ import (
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/stores"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
@@ -57,7 +56,7 @@ func TestAnyFailedReadQueuesARepair(t *testing.T) {
 			"lost": (*harness).drop, "damaged": (*harness).Flip, "unreadable": forbid,
 		} {
 			t.Run(kind+name, func(t *testing.T) {
-				bubble.Test(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					r := sound(t)
 					ids, repos := r.chunks(1), r.observed()
 					damage(r, r.keys(kind)[0])
@@ -83,7 +82,7 @@ func TestAStoreOutageQueuesNoRepair(t *testing.T) {
 		"brief":   {Op: faults.Get, Contains: "/p/", Count: 1, Err: blobstore.ErrUnavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := sound(t)
 				ids, repos := r.chunks(1), r.observed()
 				r.Faults.Add(outage)
@@ -98,7 +97,7 @@ func TestAStoreOutageQueuesNoRepair(t *testing.T) {
 
 // Other regions read from a replica while it is being written. A scrub would not see its packs yet.
 func TestAFindingInARunningReplicationWaitsForItsEnd(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t)
 		r.AddDisk(1)
 		r.Do(&command.VersionPut{Version: controllertest.Version(1, "a", "b")})

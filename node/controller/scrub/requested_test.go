@@ -7,11 +7,10 @@ import (
 
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/testing/harness/bubble"
 )
 
 func TestRepairStartsWhenAnOperatorsScrubEnds(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := sound(t)
 		c := r.checker(1)
 		r.Do(&command.ReplicaDamaged{Replica: r.Replica(1).Key, Store: r.Key.Store})

@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/pace"
 )
@@ -55,7 +55,7 @@ func watch(t *testing.T, sinks ...*sink) (stop func()) {
 }
 
 func TestIdleNodesLendTheirShare(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
 		one, stopOne := r.send(1, 4, soleSource)
 		time.Sleep(3 * time.Second)
@@ -85,7 +85,7 @@ func TestIdleNodesLendTheirShare(t *testing.T) {
 
 // A node that needs less than its share lends the rest, and gets it back when it needs more.
 func TestDemandChanges(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
 		r.limit(gallery.LimitKey{FromNode: node(2)}, mb) // node 2 is held back by its own limit
 		one, stopOne := r.send(1, 4, soleSource)
@@ -113,7 +113,7 @@ func TestDemandChanges(t *testing.T) {
 
 // If two nodes peek at a disk and one replicates it, that one has the whole limit within a second.
 func TestBriefUseTakesNoShare(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
 		time.Sleep(300 * time.Millisecond)
 		w, err := r.of(node(2)).Outgoing(t.Context(), node(4), peer.FrameParams{Disk: "d", Class: pace.Normal, Sharers: soleSource}, io.Discard)
@@ -136,7 +136,7 @@ func TestBriefUseTakesNoShare(t *testing.T) {
 
 // When the limit rises, a borrower keeps its loans, although its measured usage is from the smaller limit.
 func TestLoansSurviveARaisedLimit(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit/12)
 		one, stop := r.send(1, 4, soleSource)
@@ -157,7 +157,7 @@ func TestLoansSurviveARaisedLimit(t *testing.T) {
 
 // A node that is partitioned after lending its share has the share back once the loans expire.
 func TestPartitionedNodeGetsItsEvenShare(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
 		one, stopOne := r.send(1, 4, soleSource)
 		time.Sleep(5 * time.Second)
@@ -186,7 +186,7 @@ func TestPartitionedNodeGetsItsEvenShare(t *testing.T) {
 func TestPartitionedLenders(t *testing.T) {
 	for name, again := range map[string]bool{"the same processes": false, "other processes": true} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newHarnessOf(t, []gallery.RegionName{"a", "a", "a", "b"}, 1)
 				r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit)
 				kill := map[int]func(){2: r.start(2), 3: r.start(3)}
@@ -221,7 +221,7 @@ func TestPartitionedLenders(t *testing.T) {
 // No 10 s window exceeds the limit under random starts, stops, restarts and partitions.
 func TestNeverMoreThanTheLimit(t *testing.T) {
 	seed := seeded.Seed(t)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(seed, 3))
 		r := newHarnessOf(t, []gallery.RegionName{"a", "a", "a", "b"})
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit)
@@ -268,7 +268,7 @@ func TestNeverMoreThanTheLimit(t *testing.T) {
 
 // Inbound limits are shared like outbound ones: an idle node lends its share.
 func TestReceiversDivideByDemand(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarnessOf(t, []gallery.RegionName{"a", "b", "b"}, 1, 2, 3)
 		r.limit(gallery.LimitKey{To: "b"}, pairLimit)
 		var got [2]sink

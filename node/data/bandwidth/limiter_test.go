@@ -17,7 +17,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/pace"
 )
 
@@ -210,7 +209,7 @@ func TestEveryLimit(t *testing.T) {
 		"into the sender's region":      {gallery.LimitKey{To: "a"}, soleSource, 194 * mb},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newHarness(t, 1, 2)
 				r.limit(x.k, 10*mb)
 				s, stop := r.send(1, 3, x.sharers)
@@ -231,7 +230,7 @@ func TestEveryLimit(t *testing.T) {
 }
 
 func TestInsideTheRegionNothingIsLimited(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.limit(gallery.LimitKey{FromNode: node(1)}, mb)
 		r.limit(gallery.LimitKey{From: "a"}, mb)
@@ -246,7 +245,7 @@ func TestInsideTheRegionNothingIsLimited(t *testing.T) {
 
 // A change to a receiver's limit also applies to requests that are already open.
 func TestChangeTakesEffectWithinASecond(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.limit(gallery.LimitKey{To: "b"}, mb)
 		s, stop := r.send(1, 3, soleSource)
@@ -263,7 +262,7 @@ func TestChangeTakesEffectWithinASecond(t *testing.T) {
 
 // An update of a source's part can overtake a request that carries the old part. The update wins.
 func TestNewestDivisionWins(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		half, whole := peer.Sharers{Part: peer.Whole, Nodes: 1, Share: peer.Millionths / 2, Serial: 7}, peer.Sharers{Part: peer.Whole, Nodes: 1, Share: peer.Millionths, Serial: 8}
@@ -281,7 +280,7 @@ func TestNewestDivisionWins(t *testing.T) {
 
 // The receiver enforces its limit even if two sources ignore it.
 func TestReceiverLimitsTheTotal(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 3, 4)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		s := r.nodes[node(3)]
@@ -312,7 +311,7 @@ func (endless) Read(b []byte) (int, error) { return len(b), nil }
 
 // Two sources of different speed together stay within the receiver's limit from the start.
 func TestSourcesShareInboundLimit(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1, 3, 4, 5)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		r.limit(gallery.LimitKey{From: "c"}, mb) // node 5 is slow
@@ -431,7 +430,7 @@ func TestWhatIsLimitedIsNotFree(t *testing.T) {
 		{From: "b"}: true, {From: "c", To: "b"}: true, {From: "a", To: "c"}: true, {To: "a"}: true, {To: "c"}: true, {FromNode: node(2)}: true, {FromNode: node(3)}: true,
 		{ToNode: node(4)}: true, {ToNode: node(1)}: true,
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newHarness(t, 1, 2, 3)
 			defer r.end()
 			from, to := r.of(node(1)), r.of(node(3))

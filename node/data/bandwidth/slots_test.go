@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/pace"
 )
 
@@ -46,7 +46,7 @@ func TestPriorityAndFairnessUnderSmallLimits(t *testing.T) {
 	} {
 		for _, limit := range []gallery.Rate{mb, 4 * mb, 20 * mb} {
 			t.Run(fmt.Sprintf("%s at %s", name, limit), func(t *testing.T) {
-				bubble.Test(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					r := newHarness(t, 1)
 					r.limit(gallery.LimitKey{From: "a", To: "b"}, limit)
 					ctx, cancel := context.WithCancel(t.Context())
@@ -70,7 +70,7 @@ func TestPriorityAndFairnessUnderSmallLimits(t *testing.T) {
 
 // Under a small limit a transfer has two open responses at a time, and a canceled wait leaks no slot.
 func TestStreamSlots(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		defer r.end()
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, mb)
@@ -103,7 +103,7 @@ func TestStreamSlots(t *testing.T) {
 }
 
 func TestMeasurementDoesNotQueueBehindItsDisk(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
 		defer r.end()
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, mb)

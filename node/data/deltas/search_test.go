@@ -5,10 +5,10 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/internal/deltapolicy"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/delta"
 )
@@ -32,7 +32,7 @@ func TestSearchEndsWhenItCannotSaveTime(t *testing.T) {
 		"forced deltas":           {deltapolicy.Always, time.Second, 3 * time.Second, nil, 3},
 		"damage":                  {deltapolicy.Always, 0, 0, errors.New("bad frame"), 1},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			reads, delay := 0, c.first
 			store := readerFunc(func([]byte) error {
 				time.Sleep(delay)

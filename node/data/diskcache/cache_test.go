@@ -18,7 +18,6 @@ import (
 	"loggia/internal/chunkcache"
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
-	"loggia/testing/harness/bubble"
 )
 
 const frameSize = 8 << 10
@@ -57,7 +56,7 @@ func filesIn(dir string) []string {
 }
 
 func TestFramesStayWithinScopeAndSizeAcrossRestarts(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		start(t, dir, plenty).fill(0, 60)
 		c, foreign := start(t, dir, plenty), frameOf(59)
@@ -74,7 +73,7 @@ func TestDamageIsAMissAndHeals(t *testing.T) {
 		"truncated":   func(dir string) error { return os.Truncate(filesIn(dir)[0], 1) },
 		"deleted":     os.RemoveAll,
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := start(t, t.TempDir(), plenty)
 			c.fill(1, 2)
 			if err := damage(c.o.Dir); err != nil || c.has(frameOf(1)) {
@@ -88,7 +87,7 @@ func TestDamageIsAMissAndHeals(t *testing.T) {
 }
 
 func TestFullFileSystemKeepsItsReserveAndTheNewestFrames(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := start(t, t.TempDir(), func(dir string) (hostfs.Space, error) {
 			return hostfs.Space{Total: 100 * frameSize, Free: int64(16+5-len(filesIn(dir))) * frameSize}, nil
 		})
@@ -105,7 +104,7 @@ func TestFullFileSystemKeepsItsReserveAndTheNewestFrames(t *testing.T) {
 }
 
 func TestStuckWritesDelayReadersOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		stuck, thaw := context.WithCancel(t.Context())
 		c := start(t, t.TempDir(), func(dir string) (hostfs.Space, error) {
 			<-stuck.Done()

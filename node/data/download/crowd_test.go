@@ -17,7 +17,6 @@ import (
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/node/data/diskcache"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/manifest"
@@ -95,7 +94,7 @@ func (s *storedDisk) pull(ctx context.Context, from *replica, want []chunk.ID) e
 }
 
 func TestReadersShareAnotherRegionAlsoIfTheFirstLeaves(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := storedAs(t, plainDomain, 32<<20, servetest.Solid(servetest.Random(t), 2<<20))
 		standIn, other := s.outage()
 		ids := s.chunks()
@@ -128,7 +127,7 @@ func TestReadersShareAnotherRegionAlsoIfTheFirstLeaves(t *testing.T) {
 }
 
 func TestDiskCacheHoldsOnlyCiphertextAndNeedsTheKey(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := storedAs(t, encryptedDomain, 0, text(servetest.Random(t), 1<<20))
 		dir := s.addDiskCache()
 		standIn, other := s.outage()
@@ -179,7 +178,7 @@ func (c stalledClient) Frame([]chunk.Ref, []byte) error {
 }
 
 func TestStalledPullsHoldNothingThatOthersNeed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const pulls = 160
 		s := storedAs(t, plainDomain, 32<<20, servetest.Solid(servetest.Random(t), 2<<20))
 		r, ids := s.files.reader, s.chunks()
@@ -248,7 +247,7 @@ func (c *slowClient) Frame(refs []chunk.Ref, stored []byte) error {
 }
 
 func TestSlowStreamYieldsItsBuffersToACrowd(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := storedAs(t, plainDomain, 0, servetest.Solid(servetest.Random(t), 3<<20))
 		r, ids := s.files.reader, s.chunks()
 		var lent []int64

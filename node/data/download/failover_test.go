@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/chunks"
@@ -20,7 +21,6 @@ import (
 	"loggia/internal/budget"
 	"loggia/node/data/stores"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
@@ -150,7 +150,7 @@ func (z *zones) readTogether(t *testing.T, readers int, disk *gallery.Disk, zone
 }
 
 func TestReadsSpreadAndPreferTheZone(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		z := newZones(t, 0)
 		if c := z.readTogether(t, 12, z.disk, ""); max(c[0], c[1], c[2]) > 2.5*min(c[0], c[1], c[2]) {
 			t.Errorf("uneven spread: %.1f", c)
@@ -166,7 +166,7 @@ func TestReadsSpreadAndPreferTheZone(t *testing.T) {
 
 func TestFailoverTakesUnderTwoSeconds(t *testing.T) {
 	for _, warm := range []bool{false, true} { // whether indexes and manifests are loaded before the failure
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			z := newZones(t, 1) // shares loads, keeps nothing
 			if warm {
 				z.readTogether(t, 6, z.disk, "")
@@ -193,7 +193,7 @@ func TestFailoverTakesUnderTwoSeconds(t *testing.T) {
 }
 
 func TestCacheSharesVerifiedFramesWithinADomain(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		z := newZones(t, 8<<20)
 		if c := z.readTogether(t, 12, z.disk, "1"); c[0] > 1.1 {
 			t.Errorf("12 readers cost %.1f copies", c)
@@ -227,7 +227,7 @@ func TestCacheIsBounded(t *testing.T) {
 // A read that no other node can serve waits a while for the index, and then tells the client to come back.
 func TestReadWhileTheIndexLoads(t *testing.T) {
 	for delay, want := range map[time.Duration]error{indexTimeout / 2: nil, time.Hour: stores.ErrIndexLoading} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			z := newZones(t, 0)
 			v := z.reader.o.State.View()
 			v.Repository(v.ReplicasOfDisk(z.other.ID)[0].Repository()).Segments[0].Size = 200 << 20

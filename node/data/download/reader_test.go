@@ -15,7 +15,6 @@ import (
 	"loggia/node/data/stores"
 	"loggia/node/nodetest"
 	"loggia/node/raftclient"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
@@ -42,7 +41,7 @@ func (slow) ReadFrames(context.Context, []index.Location, repository.ReadOptions
 
 // A node without free slots tells its peer when to retry, and serves it once a slot is free.
 func TestFullNodeReportsBusy(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const alone = 22 // of maxSending, for one region
 		const disk = gallery.DiskID("d")
 		s := state.New()

@@ -2,12 +2,12 @@ package download
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/repository"
 )
 
@@ -26,7 +26,7 @@ func TestReadWaitsForARepairFromTheSameStore(t *testing.T) {
 		"there are no old packs": {false, repaired, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				z := newZones(t, 0)
 				v, s := z.reader.o.State.View(), state.New()
 				replica := v.ReplicasOfDisk(z.other.ID)[0]

@@ -3,9 +3,9 @@ package download
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
 	"loggia/transfer/replicate"
@@ -50,7 +50,7 @@ func TestSeedEndsWithItsReplication(t *testing.T) {
 
 // A request for a disk without a seed returns nothing, after a short wait that prevents busy polling.
 func TestDiskWithoutASeedHasNoPieces(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, began, m := NewSeeds(), time.Now(), replicate.Mark{Epoch: 7, Seq: 2}
 		if h := r.Have(t.Context(), "disk", m); h.Mark != m || len(h.Spans) != 0 {
 			t.Errorf("got %+v", h)

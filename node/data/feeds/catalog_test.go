@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
@@ -12,7 +13,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/budget"
 	"loggia/node/data/feeds"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -148,7 +148,7 @@ func TestDownloadsStopWhenAccessEnds(t *testing.T) {
 }
 
 func TestDownloadsNeedASlot(t *testing.T) {
-	bubble.Test(t, downloadsNeedASlot)
+	synctest.Test(t, downloadsNeedASlot)
 }
 
 func downloadsNeedASlot(t *testing.T) {

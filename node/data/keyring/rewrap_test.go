@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
 func TestFetchWaitsForALaggingState(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var domain gallery.Domain
 		refusals := 3
 		k := &Keyring{o: Options{Peers: laggingPeer{refusals: &refusals}}}

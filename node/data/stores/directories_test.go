@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,7 +21,6 @@ import (
 	"loggia/gallery"
 	"loggia/node/config"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/repository"
 )
 
@@ -112,7 +112,7 @@ func (r *mountRig) wantInService() {
 
 func TestRemountedStoreReturns(t *testing.T) {
 	for _, away := range []time.Duration{0, 10 * time.Second, 35 * time.Second, time.Minute} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newMountRig(t)
 			r.start()
 			defer r.stop()
@@ -128,7 +128,7 @@ func TestRemountedStoreReturns(t *testing.T) {
 }
 
 func TestStoreThatIsMountedAfterTheStart(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newMountRig(t)
 		r.unmount()
 		r.must(r.manager.CheckUnowned(t.Context()))
@@ -144,7 +144,7 @@ func TestStoreThatIsMountedAfterTheStart(t *testing.T) {
 }
 
 func TestAnotherStoreOnTheMountPointIsRefused(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newMountRig(t)
 		r.start()
 		defer r.stop()

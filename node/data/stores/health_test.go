@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
@@ -20,7 +21,6 @@ import (
 	"loggia/node/config"
 	"loggia/node/nodetest"
 	"loggia/node/raftclient"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/repository"
 )
@@ -81,7 +81,7 @@ func TestStoreWhoseWritesFail(t *testing.T) {
 		"no quorum":    {Op: faults.Put, Err: fmt.Errorf("%w: no quorum", blobstore.ErrThrottled)},
 	} {
 		t.Run(reason, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
 				n := startNode(t, l, l, bucket)
 				bucket.Add(rule)
@@ -136,7 +136,7 @@ func TestTroubleThatIsNoWriteFailure(t *testing.T) {
 		"a silent store": {Delay: 2 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
 				n := startNode(t, l, l, bucket)
 				bucket.Add(rule)
@@ -162,7 +162,7 @@ func (s almostFull) Put(ctx context.Context, key string, data []byte) error {
 }
 
 func TestQuotaWithRoomForSmallObjects(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		n := startNode(t, l, l, almostFull{memory.New(time.Now, 1<<40)})
 		if err := n.Put(t.Context(), "pack", make([]byte, 128<<10)); !errors.Is(err, blobstore.ErrFull) {
@@ -176,7 +176,7 @@ func TestQuotaWithRoomForSmallObjects(t *testing.T) {
 }
 
 func TestIdleNodeDoesNotCallAFullStoreOK(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
 		writer := startNode(t, l, l, bucket)
 		startSecondNode(t, l, bucket)
@@ -206,7 +206,7 @@ func startSecondNode(t *testing.T, l *log, bucket blobstore.Store) testNode {
 
 // During a rolling upgrade, the store's row has one state and no verdicts.
 func TestSharedStoreAcrossTheUpgrade(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, bucket := newLogAt(t, feature.StoreVerdicts-1), memory.New(time.Now, 1<<40)
 		first, second := faults.New(bucket), faults.New(bucket)
 		startNode(t, l, l, first)
@@ -246,7 +246,7 @@ func (l leaderless) Report(ctx context.Context, c command.Command) (command.Resu
 }
 
 func TestStateIsReportedAfterAnElection(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
 		n := startNode(t, l, leaderless{l, time.Now().Add(time.Second / 2), time.Now().Add(time.Minute)}, bucket)
 		bucket.Add(faults.Rule{Err: blobstore.ErrForbidden})
@@ -258,7 +258,7 @@ func TestStateIsReportedAfterAnElection(t *testing.T) {
 
 // After a recovery, a store that rejects the new generation serves reads, and changes in no other way.
 func TestNewGenerationComesBeforeOtherWrites(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
 		startNode(t, l, l, bucket).stop()
 		identity := fmt.Appendf(nil, `{"format": 1, "cluster": %q, "generation": 0, "region": "a", "store": %q}`,

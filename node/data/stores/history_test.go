@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,7 +18,6 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/config"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/repository"
 )
 
@@ -31,7 +31,7 @@ func (f onNewerSegment) NewerSegment(_ string, finding error) error {
 }
 
 func TestStoreIsComparedWithTheLog(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const self = "00000001-0000-4000-8000-000000000001"
 		l, s := newLog(t), memory.New(time.Now, 1<<40)
 		must := func(_ any, err error) {

@@ -4,15 +4,15 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
 func TestReadersDoNotWaitForALargeIndex(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.row.Segments[0].Size = largeIndex + 1<<20
 		r.store.Add(faults.Rule{Op: faults.Get, Delay: time.Minute})
@@ -40,7 +40,7 @@ func TestReadersDoNotWaitForALargeIndex(t *testing.T) {
 }
 
 func TestReadersWaitForASmallIndex(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.store.Add(faults.Rule{Op: faults.Get, Delay: time.Minute})
 		l, err := r.OpenForReading(t.Context(), &r.row)

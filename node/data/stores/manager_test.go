@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,7 +20,6 @@ import (
 	"loggia/gallery"
 	"loggia/node/config"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/repository"
 )
 
@@ -83,7 +83,7 @@ func (s late) PutIfAbsent(ctx context.Context, key string, data []byte) (bool, e
 // Two nodes find the same store without an owner, and the second one's identity object arrives after the first node is
 // done. Both must serve the same store id, also after a restart.
 func TestTwoNodesOpenANewStore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, s := newLog(t), memory.New(time.Now, 1<<40)
 		counters, err := metrics.New(prometheus.NewRegistry())
 		if err != nil {
@@ -115,7 +115,7 @@ func TestTwoNodesOpenANewStore(t *testing.T) {
 }
 
 func TestStoreAtItsReserveIsFull(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		n := startNode(t, l, l, memory.New(time.Now, 1<<30+1<<20))
 		if err := n.Put(t.Context(), "k", make([]byte, 2<<20)); !errors.Is(err, blobstore.ErrFull) {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
@@ -12,12 +13,11 @@ import (
 	"loggia/gallery"
 	"loggia/node/config"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
 func TestRestartWithFullStore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, bucket := newLog(t), memory.New(time.Now, 1<<40)
 		for _, s := range []blobstore.Store{bucket, faults.New(bucket, faults.Rule{Op: faults.Put, Err: blobstore.ErrFull})} {
 			k := New(Options{

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
@@ -17,7 +18,6 @@ import (
 	"loggia/gallery"
 	"loggia/node/config"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/fakes3"
 	"loggia/testing/harness/faults"
 )
@@ -62,7 +62,7 @@ func (s *flaky) Delete(ctx context.Context, key string) error {
 
 func TestStoreOpensWhileRequestsFail(t *testing.T) {
 	for _, failure := range []error{blobstore.ErrThrottled, blobstore.ErrUnavailable} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l, bucket := newLog(t), &flaky{Store: memory.New(time.Now, 1<<40), err: failure}
 			for range 3 { // a new store, and two restarts
 				n := startNode(t, l, l, bucket)
@@ -81,7 +81,7 @@ func TestStoreOpensWhileRequestsFail(t *testing.T) {
 }
 
 func TestThrottlingDoesNotHideAStoresOwner(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
 		startNode(t, l, l, bucket).stop()
 		m := New(Options{Stores: []config.Store{{Name: "main"}}, Log: slog.New(slog.DiscardHandler),
@@ -121,7 +121,7 @@ func TestStrictBucket(t *testing.T) {
 }
 
 func TestChangeDetector(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		startNode(t, l, l, memory.New(time.Now, 1<<40))
 		d := &changeDetector{state: l.m, store: l.m.View().Stores("a")[0].ID}

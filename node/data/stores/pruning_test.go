@@ -5,12 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 )
 
 func (r *rig) stateWith(t *testing.T, row gallery.Repository) nodetest.State {
@@ -25,7 +25,7 @@ func (r *rig) stateWith(t *testing.T, row gallery.Repository) nodetest.State {
 }
 
 func TestNodePrunesItsCache(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		removed := r.row.Key
 		removed.Store = "55555555-0000-4000-8000-000000000002"

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // choosyStore refuses packs, by their size or by their key, until it is healed.
@@ -50,7 +50,7 @@ func TestStoreThatRefusesOnlyPacks(t *testing.T) {
 		"a denied prefix":  {err: blobstore.ErrForbidden, byKey: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				l := newLog(t)
 				bucket.Store = memory.New(time.Now, 0)
 				n := startNode(t, l, l, bucket)

@@ -13,7 +13,6 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/chunk"
 	"loggia/transfer/collect"
@@ -47,7 +46,7 @@ func newRig(t *testing.T) *rig {
 
 // A caller that waits for another one to open a view returns when its own context ends, even if the store hangs.
 func TestWaitingForAViewHonorsTheContext(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.store.Add(faults.Rule{Op: faults.Get, Delay: time.Hour})
 		var first sync.WaitGroup
@@ -78,7 +77,7 @@ func TestWaitingForAViewHonorsTheContext(t *testing.T) {
 
 // An open view is leased at once, even while another view is being opened.
 func TestOpenViewIsLeasedAtOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		l, err := r.Open(t.Context(), &r.row)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/testing/harness/fileio"
 	"loggia/transfer/chunk"
@@ -59,7 +58,7 @@ func openFilesBelow(t *testing.T, dir string) (n int) {
 func TestRestartsAndViewsIgnoreTheSizeOfTheIndex(t *testing.T) {
 	var firstReads []fileio.Reads
 	for _, segments := range []int{40, 160} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t)
 			samples := r.addSegments(t, segments)
 			first := r.read(t, segments)

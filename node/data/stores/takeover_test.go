@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
@@ -15,7 +16,6 @@ import (
 	"loggia/gallery"
 	"loggia/node/config"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/repository"
 )
@@ -102,7 +102,7 @@ func wantFault(t *testing.T, m *Manager, text string) {
 func TestStoreOfTheOriginalIsRefused(t *testing.T) {
 	for _, name := range []string{"in the backup", "newer than the backup", "read-only at first"} {
 		t.Run(name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				bucket := memory.New(time.Now, 1<<40)
 				production, restored := restoredCopy(t, bucket, name != "newer than the backup")
 				access := faults.New(bucket)
@@ -142,7 +142,7 @@ func (s slowDeletes) Delete(ctx context.Context, key string) error {
 }
 
 func TestRefusalLeavesNoProbeObject(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		bucket := memory.New(time.Now, 1<<40)
 		production, restored := restoredCopy(t, bucket, true)
 		access := faults.New(slowDeletes{bucket})
@@ -156,7 +156,7 @@ func TestRefusalLeavesNoProbeObject(t *testing.T) {
 }
 
 func TestLaterRecoveryAsksNoFormerMember(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		bucket := memory.New(time.Now, 1<<40)
 		production, restored := restoredCopy(t, bucket, true)
 		production.down.Store(true)
@@ -172,7 +172,7 @@ func TestLaterRecoveryAsksNoFormerMember(t *testing.T) {
 }
 
 func TestSeesProbeRevealsNoOtherObject(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l, bucket := newLog(t), memory.New(time.Now, 1<<40)
 		m, _ := runManager(t, l, bucket, nil)
 		if err := bucket.Put(t.Context(), probeKey(testNodeID, "write"), nil); err != nil {
@@ -191,7 +191,7 @@ func TestOwnerNoticesATakeover(t *testing.T) {
 		"Get a store back":   func(id *repository.Identity) { id.Generation = 1 << 50 },
 		"says cluster other": func(id *repository.Identity) { id.Cluster = "other" },
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l, bucket := newLog(t), memory.New(time.Now, 1<<40)
 			m, _ := runManager(t, l, bucket, nil)
 			id, _ := repository.ReadIdentity(t.Context(), bucket)
@@ -211,7 +211,7 @@ func TestOwnerNoticesATakeover(t *testing.T) {
 
 // A survivor shares its store with the recovered node, and receives the recovered state much later.
 func TestSurvivorReturnsWithTheRecoveredState(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		survivor, recovered, bucket := newLog(t), newLog(t), memory.New(time.Now, 1<<40)
 		m, _ := runManager(t, survivor, bucket, nil)
 		recovered.setGeneration(t, 2)

@@ -10,11 +10,10 @@ import (
 	"loggia/api/authn"
 	"loggia/gallery"
 	"loggia/internal/steady"
-	"loggia/testing/harness/bubble"
 )
 
 func TestUploadSlots(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		u := New(Options{Clock: steady.System{}})
 		open := func(tenant gallery.TenantID, id string, created time.Time) (*session, error) {
 			return u.await(authn.With(t.Context(), authn.Principal{Tenant: tenant}), gallery.UploadID(id), created)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
@@ -17,7 +18,6 @@ import (
 	"loggia/internal/digest"
 	"loggia/internal/feature"
 	"loggia/node/nodetest"
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 )
@@ -120,7 +120,7 @@ func (c *cluster) want(bytes int64, withNote bool) {
 
 func TestOnlyWhatHasChangedIsListed(t *testing.T) {
 	for _, packs := range []int{7000, 14000} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			c.write(c.grantLease(), packs)
 			for range 3 {
@@ -146,7 +146,7 @@ func TestOnlyWhatHasChangedIsListed(t *testing.T) {
 }
 
 func TestFigureFollowsTheStore(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.want(0, false)
 
@@ -190,7 +190,7 @@ func TestFigureFollowsTheStore(t *testing.T) {
 }
 
 func TestSlowOrFailingListingGivesANote(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.write(c.grantLease(), 1)
 		c.bucket.delay = time.Minute

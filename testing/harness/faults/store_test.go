@@ -5,12 +5,12 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
-	"loggia/testing/harness/bubble"
 )
 
 func TestContractWithoutRules(t *testing.T) {
@@ -86,7 +86,7 @@ func TestListFailsHalfWay(t *testing.T) {
 }
 
 func TestSlow(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := New(memory.New(nil, 0), Rule{Delay: time.Hour})
 		start := time.Now()
 		if _, err := s.Capacity(t.Context()); err != nil || time.Since(start) != time.Hour {

@@ -4,9 +4,8 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // The test sends a burst of packets at one instant, and measures in virtual time when the last has arrived.
@@ -29,7 +28,7 @@ func TestRelayDeliversOnTime(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer device.Close()
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := &relay{to: &tun{device}, cut: new(atomic.Bool), rate: c.rate, up: &shaper{}, down: &shaper{},
 					queue: make(chan packet, maxQueued)}
 				r.delay.Store(int64(delay))

@@ -6,13 +6,12 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 func TestFilterAffectsWhatOneHostStarts(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		a, b := pair(t, n)
 		toA, toB := n.host("a").Packets("u"), n.host("b").Packets("u")

@@ -8,9 +8,8 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 const rtt = 100 * time.Millisecond
@@ -54,7 +53,7 @@ func expect(t *testing.T, c net.Conn, want string) {
 }
 
 func TestStreamsAreDelayedAndOrdered(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t, New(1, rtt))
 		start := time.Now()
 		send(t, a, "one ")
@@ -74,7 +73,7 @@ func TestStreamsAreDelayedAndOrdered(t *testing.T) {
 }
 
 func TestCutLinkHoldsStreamsUntilItHeals(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		a, b := pair(t, n)
 		send(t, a, "in flight ")
@@ -97,7 +96,7 @@ func TestCutLinkHoldsStreamsUntilItHeals(t *testing.T) {
 }
 
 func TestWriteBlocksOnFullWindow(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t, New(1, rtt))
 		_ = a.SetWriteDeadline(time.Now().Add(time.Second))
 		n, err := a.Write(make([]byte, window+1))
@@ -114,7 +113,7 @@ func TestWriteBlocksOnFullWindow(t *testing.T) {
 }
 
 func TestDialClosedPort(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		h := n.Host("a")
 		n.Host("b")
@@ -125,7 +124,7 @@ func TestDialClosedPort(t *testing.T) {
 }
 
 func TestPackets(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		a, in := n.Host("a"), n.Host("b").Packets("x")
 		a.Send("b:x", []byte("hello"))
@@ -147,7 +146,7 @@ func TestPackets(t *testing.T) {
 }
 
 func TestDeliveredCountsWhatHasArrived(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		a, b := pair(t, n)
 		send(t, a, "read")

@@ -16,7 +16,6 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/codec"
@@ -160,7 +159,7 @@ func TestBlocksFollowWorkersAndMemory(t *testing.T) {
 		workers     int
 		limit, want int64
 	}{{"sized", 16, 1 << 30, 4}, {"unsized", 16, 1 << 30, 4}, {"sized", 3, 1 << 30, 3}, {"unsized", 16, pieceSize + 300, 2}, {"sized", 16, 0, 1}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var running atomic.Int64
 			proceed := make(chan struct{})
 			go func() {

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/index"
 )
@@ -335,7 +335,7 @@ func TestAllocateRefusesTheReserve(t *testing.T) {
 }
 
 func TestDiskThatKeepsCorruptingRunsGetsAPause(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		l := g.open(g.publishDistinct(5))
 		for range 2 {

@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"loggia/testing/harness/bubble"
 	"loggia/transfer/index"
 )
 
@@ -82,7 +82,7 @@ func TestClosedListRefusesReads(t *testing.T) {
 }
 
 func TestFailedDownloadIsRepeatedAfterAPause(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		l := g.List([]Ref{{ID: idOf(1)}})
 		defer l.Close()

@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 // fakeRuntime stands in for the Go runtime, whose limit applies to the whole test process.
@@ -36,7 +34,7 @@ func (r *fakeRuntime) expect(t *testing.T, needed, want int64) {
 }
 
 func TestClientLimitFollowsNeed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := start(t, math.MaxInt64)
 		r.expect(t, 10<<20, clientLimit)
 		r.expect(t, 180<<20, 180<<20)
@@ -47,7 +45,7 @@ func TestClientLimitFollowsNeed(t *testing.T) {
 }
 
 func TestOtherLimitsAreKept(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		start(t, 1<<30).expect(t, 2<<30, 1<<30) // GOMEMLIMIT
 		server := start(t, math.MaxInt64)
 		server.limit.Store(208 << 20)

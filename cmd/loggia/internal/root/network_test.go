@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,7 +30,6 @@ import (
 	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/workflow/dev"
 	"loggia/cmd/loggia/workflow/exit"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/scale"
 )
 
@@ -255,7 +255,7 @@ type outcome struct {
 
 // run runs a command in virtual time.
 func (w *walk) run(t *testing.T, args []string, f fault, pass int) (o outcome) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o.relay = &relay{node: w.node, fault: f, pass: pass}
 		ctx, server := o.start(t, w.certificate)
 		ctx, cancel := context.WithCancel(ctx)

@@ -14,11 +14,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode"
 
 	"loggia/internal/nbd"
-	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/fakeqemu"
 )
 
@@ -87,7 +87,7 @@ func TestSerialLogIsBounded(t *testing.T) {
 }
 
 func TestTimeoutWhileWaitingForDataIsNoVerdict(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for pending := range int64(2) {
 			v := &vm{evidence: &evidence{options: Options{Timeout: time.Minute}}}
 			v.pendingReads.Store(pending)

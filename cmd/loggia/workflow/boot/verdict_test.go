@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"loggia/testing/harness/bubble"
 )
 
 var guestAddress = netip.MustParseAddr("10.0.2.15")
@@ -138,7 +137,7 @@ func TestBoots(t *testing.T) {
 		{"cloud-init only ends", cloudInit, []string{"lease", "Cloud-init v. 22 finished at Mon\n"},
 			"but no success of cloud-init", limit},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r, took := play(c.options, c.steps)
 			got := strings.Join(append([]string{r.Summary}, r.Warnings...), "|")
 			if !regexp.MustCompile(c.want).MatchString(got) || r.Passed != strings.HasPrefix(c.want, "^saw") || took > c.within {

@@ -5,7 +5,6 @@ import (
 	"testing/synctest"
 
 	"loggia/internal/budget"
-	"loggia/testing/harness/bubble"
 )
 
 func TestPackWorkersFollowTheBudget(t *testing.T) {
@@ -21,7 +20,7 @@ func TestPackWorkersFollowTheBudget(t *testing.T) {
 }
 
 func TestPackingDoesNotWaitForATransferThatWaitsForIt(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(budget.Limits{Cores: 16, Memory: 32 << 20})
 		for range 2 { // the pull itself, and the next one
 			go func() { _, _ = b.Join(t.Context(), 32<<20) }()

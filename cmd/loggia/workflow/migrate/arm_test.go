@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/harness/bubble"
 )
 
 // exchange is an expected request, as METHOD URL without the endpoint, and its response.
@@ -66,7 +66,7 @@ func scripted(t *testing.T, all ...exchange) (*Azure, *script) {
 }
 
 func TestListFollowsLinksOnlyOnTheEndpoint(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a, _ := scripted(t,
 			exchange{"GET /x", 200, `{"value": [1], "nextLink": "https://other.test/x?$skiptoken=a%2Bb"}`, nil},
 			exchange{"GET /x?$skiptoken=a%2Bb", 429, "", []string{"Retry-After", "90"}},
@@ -83,7 +83,7 @@ func TestListFollowsLinksOnlyOnTheEndpoint(t *testing.T) {
 }
 
 func TestTokenIsRenewed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ok, denied := exchange{"GET /", 200, "{}", nil}, exchange{"GET /", 401, "", nil}
 		a, s := scripted(t, ok, ok, ok, denied, ok, denied, denied)
 		for i, pause := range []time.Duration{0, 50 * time.Minute, 7 * time.Minute, 0, 0} {
@@ -109,7 +109,7 @@ func TestResultOfAnAction(t *testing.T) {
 		"location": {{"POST /d", 202, "", both.header[2:]}, {"GET /result", 202, "", nil}, {"GET /result", 200, sas, nil}},
 		"failed":   {both, running, {"GET /op", 200, `{"status": "Failed", "error": {"code": "Denied", "message": "no"}}`, nil}},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			a, _ := scripted(t, exchanges...)
 			var out struct{ AccessSAS string }
 			err := a.operate(t.Context(), http.MethodPost, "/d", nil, &out)
@@ -137,7 +137,7 @@ func TestRemoveDisk(t *testing.T) {
 		"another gallery": {[]exchange{disk(name, "/h", "")}, false},
 		"copied tags":     {[]exchange{disk("mine", "/g", "")}, false},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			a, _ := scripted(t, test.exchanges...)
 			canceled, cancel := context.WithCancel(t.Context())
 			cancel()
@@ -164,7 +164,7 @@ func TestCreateDisk(t *testing.T) {
 }
 
 func TestThrottlingIsOutlasted(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		busy := slices.Repeat([]exchange{{"GET /", 429, "", []string{"Retry-After", "30"}}}, 20)
 		a, _ := scripted(t, slices.Concat(busy, []exchange{{"GET /", 200, "{}", nil}}, busy, busy[:1])...)
 		if err := a.get(t.Context(), "/", &object{}); err != nil {
