@@ -16,6 +16,7 @@ import (
 	"loggia/cmd/loggia/workflow/bundling"
 	"loggia/gallery"
 	"loggia/internal/signature"
+	"loggia/transfer/bundle"
 	"loggia/transfer/publish"
 	"loggia/transfer/pull"
 )
@@ -76,7 +77,7 @@ func (f fixture) extract(t *testing.T, name, version string, seed publish.Source
 	defer b.Close()
 	_, err = b.Verify(f.signingPolicy(t), signing.Name{Gallery: "r", Image: "os", Version: version})
 	check(t, err)
-	check(t, b.Extract(t.Context(), b.Disks[0], seed, func(disk pull.Source) error {
+	check(t, b.Extract(t.Context(), b.Disks[0], seed, func(disk *bundle.Disk) error {
 		_, err := pull.Run(t.Context(), disk,
 			pull.Options{Root: b.Disks[0].Root, Out: f.path(version), NoSync: true, TempDir: t.TempDir()})
 		return err
