@@ -253,7 +253,7 @@ test-browser: build web/node_modules ## the web console in Chromium, with axe-co
 	@scripts/setup.sh browser
 	@$(GO) run ./scripts/s3install versitygw
 	@$(GO) -C testing/harness/oidcop build -o $(CURDIR)/$(BIN)/oidcop .
-	node --test --test-concurrency=1 --test-reporter=spec web/test/*.test.js
+	node --test --test-concurrency=2 --test-reporter=spec web/test/*.test.js
 
 # The build for macOS only has to compile, so it skips optimization.
 test-dist: ## build and check this platform's packages and the Helm chart; compile for macOS

@@ -61,7 +61,7 @@ story('labels', () => cluster.start(), () => {
     await see('lab', table('Recipients'));
     await Promise.all(['Roles', 'Recipients'].map(showsNoId));
     await check('access-names');
-    for (const command of ['role list', 'principal show builders']) assert.ok((await cluster.sh(`loggia acl ${command}`)).includes(one), command);
+    for (const command of ['role assignments', 'principal show builders']) assert.ok((await cluster.sh(`loggia acl ${command}`)).includes(one), command);
     await open('/settings/tokens');
     await see('principal disabled', row(other));
     assert.equal(await row('principal disabled').count(), 1);
