@@ -35,7 +35,7 @@ var moduleDir, _ = filepath.Abs("../../..")
 // otherFlags are in messages that a program never gets, or belong to other programs.
 var otherFlags = map[string]string{
 	"--account": "import only", "--exec": "pull --follow only", "--exec-timeout": "pull --follow only",
-	"--key": "cosign, and encryption-set only", "--scope": "commands that take a scope only",
+	"--key": "cosign, and encryption-set only", "--scope": "commands that take a scope only", "--fresh": "after a signal to the CLI only",
 	"--bundle": "cosign", "--new-bundle-format": "cosign", "--long": "zstd", "--restore-image": "ntfsclone",
 	"--export": "gpg", "--export-format": "rbd", "--vfs-cache-mode": "rclone", "--relocate": "sfdisk",
 }

@@ -1,6 +1,7 @@
 package cataloger
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -22,7 +23,7 @@ func changeEachField(v reflect.Value, path string, changed func(path string, set
 	switch {
 	case v.Type().String() == "time.Time":
 		set(v.MethodByName("AddDate").Call(slices.Repeat([]reflect.Value{reflect.ValueOf(1)}, 3))[0])
-	case v.Type().String() == "json.RawMessage":
+	case v.Type() == reflect.TypeFor[json.RawMessage]():
 		set(reflect.ValueOf("1"))
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
