@@ -66,7 +66,7 @@ FUZZSEED  ?=
 .PHONY: simulate-calm simulate-liveness test-wan simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: generate test-emulated docs manual lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-compare qualify test-integration test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
-.PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
+.PHONY: test-browser-clusters test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -249,11 +249,17 @@ test-proxies: ## publish, pull, feeds, login and the console through nginx and H
 test-terraform: build ## the Terraform and Packer examples, with tools from conda-forge (slow)
 	python3 testing/clients/terraform.py $(LOGGIA_BIN)
 
+BROWSER_CLUSTERS := $(foreach name,balancer labels problems regions s3,web/test/$(name).test.js)
+BROWSER_TESTS    := $(filter-out $(BROWSER_CLUSTERS),$(wildcard web/test/*.test.js))
+
+test-browser-clusters: ## the web console with load balancers, a failing bucket, a stopped region, 16 regions and long names
+	@$(GO) run ./scripts/s3install versitygw
+	@$(MAKE) --no-print-directory test-browser BROWSER_TESTS='$(BROWSER_CLUSTERS)'
+
 test-browser: build web/node_modules ## the web console in Chromium, with axe-core (SCREENSHOTS=dir)
 	@scripts/setup.sh browser
-	@$(GO) run ./scripts/s3install versitygw
 	@$(GO) -C testing/harness/oidcop build -o $(CURDIR)/$(BIN)/oidcop .
-	node --test --test-concurrency=2 --test-reporter=spec web/test/*.test.js
+	node --test --test-concurrency=2 --test-reporter=spec $(BROWSER_TESTS)
 
 # The build for macOS only has to compile, so it skips optimization.
 test-dist: ## build and check this platform's packages and the Helm chart; compile for macOS

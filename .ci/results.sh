@@ -2,7 +2,7 @@
 results=.ci/results.tsv
 
 # These sections read no document, so a change to documents alone keeps their results.
-without_documents='lint|lint-web|apidiff|simulation.*|mutation.*|linearizability|fuzz|faults|power|soak|bandwidth|images|devices'
+without_documents='lint|lint-web|apidiff|browser|simulation.*|mutation.*|linearizability|fuzz|faults|power|soak|bandwidth|images|devices'
 without_documents+='|mounts|dotnet|emulated|providers|demo|demo-full'
 
 # A result names a hash of its inputs, since its commit may be rebased, or missing from a shallow clone.
