@@ -69,7 +69,7 @@ func costAndDryRuns(t *testing.T, u user) {
 	}
 	edit(t, disk, 64*mib, noise)
 	near("estimated upload", read[v1.Estimate](t, u, "publish", disk, "g/i/2.0.0", "--dry-run").Regions[0].Bytes, mib)
-	u.ok(t, "publish", disk, "g/i/2.0.0")
+	u.ok(t, "publish", disk, "g/i/2.0.0", "--regions", "a")
 	near("stored after deduplication", read[v1.Cost](t, u, "cost", "--by", "version").Rows[1].StoredBytes, mib)
 	u.ok(t, "limit", "set", "--to", "b", "1MiB/s")
 	b := read[v1.Estimate](t, u, "version", "update", "g/i/2.0.0", "--regions", "a,b", "--dry-run").Regions[1]

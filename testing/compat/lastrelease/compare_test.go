@@ -77,7 +77,7 @@ func compareSessions(t *testing.T, oldClient, newClient string, play func(*sessi
 
 var (
 	subcommand = regexp.MustCompile(`(?m)^([a-z][a-z-]*)\t`)
-	flagLine   = regexp.MustCompile(`(?m)^ +(-\w, )?(--[\w-]+(?: \w+)?)  .*?(\(default [^:\n]*\))?$`)
+	flagLine   = regexp.MustCompile(`(?m)^ +(-\w, )?(--[\w-]+(?: \w+)?)(?:\[=true\|false\])?  .*?(\(default [^:\n]*\))?$`)
 	aliasLine  = regexp.MustCompile(`Aliases:\n +(.*)`)
 )
 
