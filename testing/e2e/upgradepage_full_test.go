@@ -17,7 +17,7 @@ func TestUpgradesPage(t *testing.T) {
 	in, page := installByGuide(t, released), readManualPage(t, "operations/upgrades.md")
 	version := func() int { return int(read[v1.Status](t, in.balanced(), "status").ClusterVersion) }
 	held := version()
-	in.on("west", page.take("operator backup")+page.take("echo", "=18", fmt.Sprint("=", held)))
+	in.on("west", page.take("operator backup")+page.take("echo", "=19", fmt.Sprint("=", held)))
 	for i, program := range []string{loggia, released, loggia} {
 		in.program = program
 		for j, region := range in.regions {
