@@ -332,8 +332,12 @@ func TestUpgradeSavesUnindexedData(t *testing.T) {
 		s.program = loggia
 		for _, region := range s.regions {
 			s.daemons[region].stop(t)
+		}
+		for _, region := range s.regions {
 			saveText(t, s.conf[region], strings.Replace(loadText(t, s.conf[region]), longGrace, quickGC, 1))
 			s.begin(region)
+		}
+		for _, region := range s.regions {
 			s.ready(t, region)
 		}
 		eventually(t, "the sweeps to end", func() error {

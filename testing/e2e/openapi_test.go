@@ -44,6 +44,8 @@ func TestOpenAPI(t *testing.T) {
 		"LOGGIA_CACERT="+writeIn(t, c.dir, "proxy.crt", string(ca)))
 	cli.ok(t, "publish", image(t, filepath.Join(c.dir, "disk.raw"), 4, 1), "g/i/1.0.0")
 	cli.with("XDG_CACHE_HOME="+t.TempDir()).ok(t, "pull", "g/i/1.0.0", "-o", filepath.Join(c.dir, "pulled.raw"))
+	c.ok(t, "gallery", "create", "partners")
+	c.ok(t, "share", "add", "partners", "--subscription-ids", "default")
 	c.ok(t, "share", "community", "g", "--prefix", "public", "--publisher-email", "images@example.org",
 		"--publisher-url", "https://example.org", "--eula", "https://example.org/terms")
 
