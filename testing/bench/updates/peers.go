@@ -87,7 +87,8 @@ func (s *site) casync(ctx context.Context) (cost, error) {
 
 	c, err := s.measure(ctx, client, source, func() error {
 		url := fmt.Sprintf("http://%s/disk.caibx", listener.Addr())
-		if err := runCommand(s.peerCommand(ctx, "casync", "extract", "--seed="+seed, url, s.output())); err != nil {
+		// casync crashes when it tries to clone a range above 2 GiB, and ext4 cannot clone anyway.
+		if err := runCommand(s.peerCommand(ctx, "casync", "extract", "--reflink=no", "--seed="+seed, url, s.output())); err != nil {
 			return err
 		}
 		return runCommand(exec.CommandContext(ctx, "sync", s.output()))
