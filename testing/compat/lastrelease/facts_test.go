@@ -15,7 +15,7 @@ var generated = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b
 	`\d{4}-\d\d-\d\d([T ][\d:.]+Z?)?|\b20\d{6}\b|\b(\d+[hm])*[\d.]+[mµ]?s\b|[\d.]+ \w*B/s|127\.0\.0\.1:\d+|just now|\d+m ago|[\d.]+ [GT]iB`)
 
 // counters matches the JSON members whose value depends on timing or on the release, and can still be equal in two runs.
-var counters = regexp.MustCompile(`(?i)(etag|index|epoch|sequence|clusterVersion|free|freeBytes|rate|downloadCount|\.(request|id|agent))$`)
+var counters = regexp.MustCompile(`(?i)(etag|index|epoch|sequence|clusterVersion|free|freeBytes|rate|duration|downloadCount|\.(request|id|agent))$`)
 
 var numbers = regexp.MustCompile(`\d[\d.]*( \w*B\b)?`)
 
@@ -74,6 +74,7 @@ func TestOnlyAdditionsPass(t *testing.T) {
 		{`{"a": []}`, `{"a": null}`, true},
 		{`[{"etag": "1", "at": "2027-01-02T10:00:00Z"}]`, `[{"etag": "2", "at": "2027-01-03T11:00:00.5Z"}]`, false},
 		{`[{"etag": "1"}]`, `[{}]`, true},
+		{`{"duration": "PT0.015S"}`, `{"duration": "PT0.075S"}`, false},
 		{"NAME SIZE\na 1", "NAME  SIZE  AGE\na  1  2", false},
 		{"NAME SIZE\na 1", "NAME AGE SIZE\na 2 1", true},
 		{"a 1", "a 12", true},
