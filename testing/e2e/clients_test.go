@@ -337,7 +337,10 @@ func (s *stage) checkInProgress(t *testing.T, from, version, but string) {
 		if done != 2 {
 			return fmt.Errorf("%d regions are complete: %s", done, r.raw)
 		}
-		if r.at("properties.provisioningState") != "Creating" || r.at("properties.replicationStatus.aggregatedState") != "InProgress" {
+		// On a slow machine, the first attempt to write to the missing store has already failed, and waits for its retry.
+		state := r.at("properties.replicationStatus.aggregatedState")
+		retrying := state == "Failed" && strings.Contains(string(r.raw), `"nextRetry"`)
+		if r.at("properties.provisioningState") != "Creating" || state != "InProgress" && !retrying {
 			t.Fatalf("with a region missing: %s", r.raw)
 		}
 		return nil
