@@ -15,7 +15,7 @@ var generated = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b
 	`\d{4}-\d\d-\d\d([T ][\d:.]+Z?)?|\b20\d{6}\b|\b(\d+[hm])*[\d.]+[mµ]?s\b|[\d.]+ \w*B/s|127\.0\.0\.1:\d+|just now|\d+m ago|[\d.]+ [GT]iB`)
 
 // counters matches the JSON members whose value depends on timing or on the release, and can still be equal in two runs.
-var counters = regexp.MustCompile(`(?i)(etag|index|epoch|sequence|clusterVersion|free|freeBytes|rate|duration|downloadCount|\.(request|id|agent))$`)
+var counters = regexp.MustCompile(`(?i)(etag|index|epoch|sequence|revocationUndone|clusterVersion|free|freeBytes|rate|duration|downloadCount|\.(request|id|agent))$`)
 
 var numbers = regexp.MustCompile(`\d[\d.]*( \w*B\b)?`)
 
