@@ -36,8 +36,10 @@ func TestCommandsCureTheVersionsOfALostRegion(t *testing.T) {
 	c.ok(t, "publish", files["rescued"], "r/rescued/1.0.0")
 	c.ok(t, "bundle", "create", "g/bundled/1.0.0", "-o", bundle)
 	s.awaitText(t, "r/rescued/1.0.0", "rescue", "list", "--store", s.store("c"))
+	s.says(t, "region remove c --lost", 5, "still counts as readable", "region drain c")
 	s.daemons["c"].kill(t)
 	s.ok(t, "version", "update", "g/waiting/1.0.0", "--regions", "b,c")
+	s.awaitText(t, "unavailable", "region", "show", "c")
 	s.ok(t, "region", "remove", "c", "--lost")
 
 	t.Run("publish", func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/gallery"
 )
 
 const farDelay = 200 * time.Millisecond
@@ -195,7 +196,14 @@ func (s *site) fill(ctx context.Context, source string, b build) (cost, error) {
 	if err := s.cluster.Node(target).Stop(); err != nil {
 		return c, err
 	}
-	if _, err := s.api.RemoveRegion(ctx, target, true); err != nil {
+	err = await(ctx, "the removal of "+target, func() (bool, error) {
+		_, err := s.api.RemoveRegion(ctx, target, true)
+		if errors.Is(err, gallery.ErrInUse) { // its store still counts as readable
+			return false, nil
+		}
+		return err == nil, err
+	})
+	if err != nil {
 		return c, err
 	}
 	return c, os.RemoveAll(filepath.Join(s.dir, target))
