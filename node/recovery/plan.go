@@ -20,6 +20,7 @@ type Plan struct {
 	Generation uint64    `json:"generation"` // of the cluster after the recovery
 	Members    []Member  `json:"members"`
 
+	// HoldDownloads is set if the node may lack an acknowledged write, such as a revocation. The operator can change it.
 	HoldDownloads bool           `json:"holdDownloads,omitempty"`
 	NewSecrets    *SecretsReport `json:"newSecrets,omitempty"` // nil if the cluster keeps its secrets
 	// RaisesVersionFrom is the cluster version, if the recovery raises it to command.FloorVersion.
@@ -162,6 +163,12 @@ func voters(all []consensus.Server) (n int) {
 		}
 	}
 	return n
+}
+
+// othersFormQuorum reports whether the other voters can commit an entry without this node.
+func othersFormQuorum(self gallery.NodeID, servers []consensus.Server) bool {
+	others := slices.DeleteFunc(slices.Clone(servers), func(s consensus.Server) bool { return s.ID == string(self) })
+	return 2*voters(others) > voters(servers)
 }
 
 // voters lists the voters, for a message.

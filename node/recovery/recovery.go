@@ -102,7 +102,7 @@ func (s *Survivor) Plan(lost []string) (p Plan, err error) {
 	return s.withLogEnd(p), err
 }
 
-// withLogEnd adds to a plan where the node's log ends, what it has lost, and whether its version must rise.
+// withLogEnd adds to a plan where the node's log ends, what it has lost or may lack, and whether its version must rise.
 func (s *Survivor) withLogEnd(p Plan) Plan {
 	lostEntries, commands := s.log.Lost()
 	end := s.log.End()
@@ -110,6 +110,9 @@ func (s *Survivor) withLogEnd(p Plan) Plan {
 	p.Term = end.Term
 	p.Generation = s.generation()
 	p.LostEntries = lostEntries
+	knownBehind := lostEntries > 0 || s.lapse != nil || s.held
+	alreadyHeld := s.m.View().CheckDownloads() != nil
+	p.HoldDownloads = knownBehind || alreadyHeld || othersFormQuorum(s.id.Node, s.servers())
 	if c := s.m.View().Cluster(); c != nil && c.Version < command.FloorVersion {
 		p.RaisesVersionFrom = c.Version
 	}

@@ -180,6 +180,18 @@ func TestNonVoterCanBeRecovered(t *testing.T) {
 	})
 }
 
+func TestOthersFormQuorum(t *testing.T) {
+	all := []consensus.Server{{ID: string(east)}, {ID: string(west), Voter: true}, {ID: string(west2), Voter: true}, {ID: string(north), Voter: true}}
+	for voters, want := range map[int]bool{1: false, 2: false, 3: true} {
+		if got := othersFormQuorum(west, all[:1+voters]); got != want {
+			t.Errorf("one of %d voters: got %v", voters, got)
+		}
+		if !othersFormQuorum(east, all[:1+voters]) {
+			t.Errorf("%d voters need a non-voter", voters)
+		}
+	}
+}
+
 func TestVoterThatJoinedAfterTheDamageMustBeNamed(t *testing.T) {
 	v, servers := founded(t, cluster).View(), []consensus.Server{{ID: string(west), Voter: true}, {ID: string(east)}}
 	if _, err := withoutLateVoters(v, servers, nil); !errors.Is(err, gallery.ErrInvalid) {

@@ -66,6 +66,8 @@ func TestRecovery(t *testing.T) {
 	s.begin("d")
 	s.ready(t, "d")
 	d.ok(t, "gallery", "create", "after")
+	wantTexts(t, d.run(t, "status").out, "downloads resume")
+	d.ok(t, "operator", "downloads", "resume")
 	eventually(t, "the other one to follow", func() error {
 		if r := e.run(t, "gallery", "show", "after"); r.code != 0 {
 			return errors.New(r.err)

@@ -60,7 +60,7 @@ func TestRevertedNode(t *testing.T) {
 	if err := os.Truncate(s.daemons["a"].log, 0); err != nil { // its fatal error was expected
 		t.Fatal(err)
 	}
-	wantTexts(t, s.run(t, "operator", "recover", "--data", data, "--yes").err, "hosts will downgrade", "Tokens, roles")
+	wantTexts(t, s.run(t, "operator", "recover", "--data", data, "--yes").err, "Downloads are on hold", "Tokens, roles")
 	restart()
 	s.awaitText(t, "g/secret/1.0.0", "operator", "takeover")
 	wantTexts(t, s.run(t, "operator", "gc", "--region", "a", "--accept-unexplained", "--dry-run", "--no-wait").err, "gives up any data of g/secret/1.0.0")
@@ -71,6 +71,7 @@ func TestRevertedNode(t *testing.T) {
 		t.Fatalf("exit %d:\n%s%s", r.code, r.out, r.err)
 	}
 	out := filepath.Join(dir, "out")
+	s.ok(t, "operator", "downloads", "resume")
 	s.fails(t, 5, []string{"revoked"}, "pull", "g/os/1.0.0", "-o", out)
 	s.ok(t, "pull", "g/secret/1.0.0", "-o", out)
 	same(t, out, disk)

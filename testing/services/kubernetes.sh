@@ -189,7 +189,7 @@ replace_secrets() {
   ready east-0 south-0
   eventually 60 members 3
   refuses 'token' loggia members --address loggia-west:7443 --cacert ca.crt --token-file old.token
-  [[ $way == recover ]] || eventually 60 prints 'downloads resume' at loggia-south:7443 status
+  eventually 60 prints 'downloads resume' at loggia-south:7443 status
   for text in 'bundle.crt' 'ca retire' 'encryption-set rotate' 'downloads resume'; do stolen "$text"; done
   cp new.crt ca.crt
   refuses 'certificate' loggia members --address loggia-west:7443 --cacert old.crt --token-file admin.token
@@ -267,6 +267,7 @@ prepare_recovery
 follow 'kubectl logs'
 follow 'delete pod loggia-recover'
 eventually 60 at loggia-west:7443 gallery create recovered
+follow 'downloads resume'
 eventually 120 pulls west
 step "recovered from one node"
 

@@ -121,6 +121,7 @@ func (c *cluster) giveSnapshots() {
 	c.require(err)
 	plan, err := survivor.Plan([]string{"b", "c"})
 	c.require(err)
+	plan.HoldDownloads = false
 	c.require(errors.Join(survivor.Recover(plan), survivor.Close()))
 	c.start(first)
 	c.ready(first)

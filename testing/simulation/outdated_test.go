@@ -192,7 +192,7 @@ func (c *cluster) checkCatalogKept(region string, before map[string]string) {
 	}
 }
 
-// recoverNode does what loggia operator recover --yes does.
+// recoverNode does what loggia operator recover --yes --hold-downloads=false does.
 func (c *cluster) recoverNode(m *machine, lost ...string) error {
 	survivor, err := recovery.Open(member.Dir(m.conf.Data), slog.New(slog.DiscardHandler))
 	c.require(err)
@@ -204,6 +204,7 @@ func (c *cluster) recoverNode(m *machine, lost ...string) error {
 	if err != nil {
 		return err
 	}
+	plan.HoldDownloads = false
 	return survivor.Recover(plan)
 }
 

@@ -35,12 +35,13 @@ func (c *cluster) partition(side ...*machine) {
 	}
 }
 
-// forceRecovery does what loggia operator recover --yes --force does.
+// forceRecovery does what loggia operator recover --yes --force --hold-downloads=false does.
 func (c *cluster) forceRecovery(m *machine, lost ...string) {
 	survivor, err := recovery.Open(member.Dir(m.conf.Data), slog.New(slog.DiscardHandler))
 	c.require(err)
 	plan, err := survivor.Plan(lost)
 	c.require(err)
+	plan.HoldDownloads = false
 	c.require(errors.Join(survivor.Recover(plan), survivor.Close()))
 }
 

@@ -36,12 +36,13 @@ func (c *cluster) backupIn(region string) (backup []byte) {
 	return backup
 }
 
-// recoverWithNewSecrets does what loggia operator recover --new-secrets --yes does.
+// recoverWithNewSecrets does what loggia operator recover --new-secrets --yes --hold-downloads=false does.
 func (c *cluster) recoverWithNewSecrets(m *machine) {
 	survivor, err := recovery.Open(member.Dir(m.conf.Data), slog.New(slog.DiscardHandler))
 	c.require(err)
 	plan, err := survivor.PlanNewSecrets(nil)
 	c.require(err)
+	plan.HoldDownloads = false
 	c.require(errors.Join(survivor.Recover(plan), survivor.Close()))
 }
 

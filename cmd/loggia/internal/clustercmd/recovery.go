@@ -43,7 +43,7 @@ for a drill. With or without it, the nodes leave alone a store that the original
 	}
 	options := servercmd.NodeFlags(cmd)
 	addIdentityFlag(cmd)
-	hold := addHoldDownloadsFlag(cmd, true)
+	hold := cmd.Flags().Bool("hold-downloads", true, holdDownloadsUsage)
 	newSecrets := addNewSecretsFlag(cmd)
 	force := cmd.Flags().Bool("force", false, "with --new-secrets: take over the stores even if a node of the original cluster uses them")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -102,7 +102,8 @@ clusters report a problem when they meet, and a recovered non-voter holds its re
 Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
 the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
 Writes that reached only the lost nodes are lost. If the log is damaged, the recovery continues from the entry
-before the damage, and the plan lists the later writes.
+before the damage, and the plan lists the later writes. If the node may lack a write, the cluster holds
+downloads until you run "loggia operator takeover" and "loggia operator downloads resume".
 
 After a theft, stop all nodes and add --new-secrets, which replaces the cluster secret and all keys. The other
 nodes are removed, and join again with their stores; see "loggia help stolen".`,
@@ -112,7 +113,7 @@ nodes are removed, and join again with their stores; see "loggia help stolen".`,
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
 	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
 	f.BoolVar(&force, "force", false, "recover even if another member responds and has a leader; this can leave two clusters")
-	hold := addHoldDownloadsFlag(cmd, false)
+	hold := f.Bool("hold-downloads", false, holdDownloadsUsage+" (default: if the node may lack a write)")
 	newSecrets := addNewSecretsFlag(cmd)
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
@@ -133,7 +134,9 @@ nodes are removed, and join again with their stores; see "loggia help stolen".`,
 		if err != nil {
 			return err
 		}
-		p.HoldDownloads = *hold
+		if f.Changed("hold-downloads") {
+			p.HoldDownloads = *hold
+		}
 		var refusal error
 		if !force {
 			refusal = s.CheckLeaderless(cmd.Context(), port.Network{}, p)
@@ -187,6 +190,9 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 		ui.Notef("lost: entry %d, %s, by %s: %s %s", w.Index, printable.Time(w.Time), w.Caller, w.Operation, w.Resource)
 	}
 	if !done {
+		if p.HoldDownloads {
+			ui.Notef("this recovery holds downloads until you run: loggia operator downloads resume")
+		}
 		fmt.Fprintln(ui.Err, "nothing was changed; add --yes to apply this plan")
 		return nil
 	}
@@ -203,10 +209,8 @@ Retention and expiry are on hold. Repeat any lost locks, then run: loggia operat
 Garbage collection is off until you run: loggia operator gc on
 `
 
-func addHoldDownloadsFlag(cmd *cobra.Command, byDefault bool) *bool {
-	return cmd.Flags().Bool("hold-downloads", byDefault,
-		`serve no version to hosts until "loggia operator downloads resume", so that you can repeat lost revocations first`)
-}
+const holdDownloadsUsage = `serve no version to hosts until "loggia operator downloads resume", ` +
+	"so that you can repeat lost revocations first"
 
 // printNextSteps tells the operator what to do after a recovery or restore.
 func printNextSteps(ui *output.Printer, tokenFile string, downloadsHeld bool) {
@@ -215,8 +219,6 @@ func printNextSteps(ui *output.Printer, tokenFile string, downloadsHeld bool) {
 	if downloadsHeld {
 		fmt.Fprintln(ui.Err, "Downloads are on hold. Repeat any lost revocations, then run: loggia operator downloads resume")
 	} else {
-		fmt.Fprintln(ui.Err, "Versions that were revoked after the last write are served again, because downloads are not on hold")
-		ui.Warnf("hosts will downgrade to the versions of the recovered state as soon as the node starts; to prevent that, " +
-			"stop their agents until the takeover is done")
+		fmt.Fprintln(ui.Err, "Downloads are not on hold, so hosts follow the recovered state as soon as the node starts")
 	}
 }
