@@ -141,9 +141,6 @@ func TestLostRegionNamesEveryKind(t *testing.T) {
 	w.softDelete()
 	w.do("PUT", w.versions+"2.0.0", fromBase)
 	w.do("PUT", computeInGroup+"/disks/d", `{"location":"north","properties":{"creationData":{"createOption":"Upload","uploadSizeBytes":1049088}}}`)
-	if _, err := w.Services.Cluster.RemoveRegion(w.Operator, "north", true); !errors.Is(err, gallery.ErrInUse) {
-		t.Fatalf("the removal of a region whose store can be read: %v", err)
-	}
 	for _, s := range w.Machine.View().Stores("north") {
 		w.Apply(&command.StoreSetState{ID: s.ID, State: gallery.StoreUnavailable})
 	}

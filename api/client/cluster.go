@@ -28,7 +28,7 @@ func (c *Client) Region(ctx context.Context, name string) (v1.Region, error) {
 }
 
 // RemoveRegion removes a region. With lost, it does so even if the region has the last replica of a version, and the
-// response lists those versions. It then fails with ErrInUse while a replica in the region can still be read.
+// response lists those versions. It then fails with ErrInUse while the region responds and has a readable replica.
 func (c *Client) RemoveRegion(ctx context.Context, name string, lost bool) (v1.RegionRemoved, error) {
 	q := url.Values{}
 	if lost {

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,11 +37,15 @@ func TestCommandsCureTheVersionsOfALostRegion(t *testing.T) {
 	c.ok(t, "publish", files["rescued"], "r/rescued/1.0.0")
 	c.ok(t, "bundle", "create", "g/bundled/1.0.0", "-o", bundle)
 	s.awaitText(t, "r/rescued/1.0.0", "rescue", "list", "--store", s.store("c"))
-	s.says(t, "region remove c --lost", 5, "still counts as readable", "region drain c")
+	s.says(t, "region remove c --lost", 5, "still responds", "region drain c")
 	s.daemons["c"].kill(t)
 	s.ok(t, "version", "update", "g/waiting/1.0.0", "--regions", "b,c")
-	s.awaitText(t, "unavailable", "region", "show", "c")
-	s.ok(t, "region", "remove", "c", "--lost")
+	eventually(t, "the removal of the region", func() error {
+		if r := s.run(t, "region", "remove", "c", "--lost"); r.code != 0 {
+			return errors.New(r.err)
+		}
+		return nil
+	})
 
 	t.Run("publish", func(t *testing.T) {
 		s.says(t, "publish "+files["app"]+" g/plain/1.0.0 --data-disk 2="+files["data"], 5, "different content")

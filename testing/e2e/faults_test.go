@@ -194,7 +194,6 @@ func lost(t *testing.T, s *servers, dir, big, tiny string) {
 	s.at("b").fails(t, 5, nil, "region", "remove", "a")
 	s.at("b").fails(t, 5, []string{"which you are using"}, "region", "remove", "a", "--lost")
 	s.user = s.with("LOGGIA_TOKEN=" + s.at("b").ok(t, "token", "create", "successor"))
-	s.at("b").awaitText(t, "unavailable", "region", "show", "a")
 	r := s.at("b").run(t, "region", "remove", "a", "--lost")
 	if r.code != 0 || !strings.Contains(r.out, "g/only/1.0.0") || strings.Contains(r.out, "g/big") {
 		t.Errorf("region remove --lost: exit %d\n%s%s", r.code, r.out, r.err)

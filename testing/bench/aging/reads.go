@@ -198,7 +198,7 @@ func (s *site) fill(ctx context.Context, source string, b build) (cost, error) {
 	}
 	err = await(ctx, "the removal of "+target, func() (bool, error) {
 		_, err := s.api.RemoveRegion(ctx, target, true)
-		if errors.Is(err, gallery.ErrInUse) { // its store still counts as readable
+		if errors.Is(err, gallery.ErrInUse) { // the leader has not noticed the stop
 			return false, nil
 		}
 		return err == nil, err
