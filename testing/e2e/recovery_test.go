@@ -59,7 +59,7 @@ func TestRecovery(t *testing.T) {
 		d.fails(t, 2, []string{"--data"}, "operator", "recover", "--lost", "a,b,c")
 		d.fails(t, 1, []string{"not initialized"}, "operator", "recover", "--data", dir, "--lost", "a,b,c")
 	})
-	if r := d.run(t, recover("d", "--lost", "a,b,c")...); r.code != 0 || strings.Count(r.out, "removed") != 3 || !strings.Contains(r.err, "nothing was changed") {
+	if r := d.run(t, recover("d", "--lost", "a,b,c")...); r.code != 0 || strings.Count(r.out, "removed") != 3 || !strings.Contains(r.err, "recovery holds downloads") || !strings.Contains(r.err, "nothing was changed") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.err)
 	}
 	d.ok(t, recover("d", "--lost", "a,b,c", "--yes")...)

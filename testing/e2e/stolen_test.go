@@ -71,7 +71,7 @@ func TestDrillAndNewSecrets(t *testing.T) {
 
 	identity, recover := filepath.Join(s.dataDir("a"), "node.json"), "operator recover --new-secrets --data "+s.dataDir("a")
 	before := loadText(t, identity)
-	s.says(t, recover, 0, "these stop working", "operator tokens (admin)", "feeds (private)", "nothing was changed")
+	s.says(t, recover, 0, "these stop working", "operator tokens (admin)", "feeds (private)", "does not hold downloads", "nothing was changed")
 	if loadText(t, identity) != before {
 		t.Fatal("the plan has changed the node")
 	}

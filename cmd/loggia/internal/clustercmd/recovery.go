@@ -192,6 +192,8 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 	if !done {
 		if p.HoldDownloads {
 			ui.Notef("this recovery holds downloads until you run: loggia operator downloads resume")
+		} else {
+			ui.Notef("this recovery does not hold downloads, so hosts follow the recovered state at once")
 		}
 		fmt.Fprintln(ui.Err, "nothing was changed; add --yes to apply this plan")
 		return nil
