@@ -135,11 +135,11 @@ data=default.rgw.buckets.data
 ceph osd pool set-quota $data max_bytes 1000000 2>>cli.log
 eventually 180 prints full_quota ceph osd pool ls detail
 refuses 'writes get no response' publish 5
-eventually 60 state full 'no response'
+eventually 60 state read-only 'no response'
 halt node
 start
 pulls 4
-state full 'no response'
+state read-only 'no response'
 ceph osd pool set-quota $data max_bytes 0 2>>cli.log
 eventually 240 state ok
 publish 5 &>>cli.log
