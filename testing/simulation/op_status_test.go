@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,8 +27,21 @@ const detectionLimit = 2 * time.Minute
 
 const storeViewsAgree property = "all views and guards agree about each store and replica"
 
+// sharersOfUnlistedDisks names the versions that have the data of a snapshot, a managed disk or a soft-deleted version.
+func (s *sim) sharersOfUnlistedDisks() (names []string) {
+	for _, v := range all(s, version.live) {
+		deleted := all(s, version.softDeleted, func(other version) bool { return bytes.Equal(other.data, v.data) })
+		disks := all(s, func(d disk) bool { return bytes.Equal(d.data, v.data) })
+		if len(deleted)+len(disks) > 0 {
+			names = append(names, v.gallery+"/"+v.image+"/"+v.name)
+		}
+	}
+	return names
+}
+
 func (s *sim) checkStoreViews(m *machine) {
-	compare := func(ctx context.Context, c *session) error { return compareStoreViews(ctx, c.Client) }
+	sharers := s.sharersOfUnlistedDisks()
+	compare := func(ctx context.Context, c *session) error { return compareStoreViews(ctx, c.Client, sharers...) }
 	if err := s.within(detectionLimit, func() error { return s.try(s.operator, m, compare) }); err != nil {
 		s.violate(storeViewsAgree, "at %s: %v", m.name, err)
 	}

@@ -30,8 +30,9 @@ var storeProblemCodes = map[string]string{
 }
 
 // compareStoreViews fails unless the list of stores, the regions, the problems, the replicas and the last copies agree
-// about each store. It makes 2 requests, so the caller must repeat it while the state changes.
-func compareStoreViews(ctx context.Context, cl *client.Client) error {
+// about each store. It makes 2 requests, so the caller must repeat it while the state changes. A status lacks the replicas of
+// snapshots and soft-deleted versions, so sharers names the versions that may share a disk with those.
+func compareStoreViews(ctx context.Context, cl *client.Client, sharers ...string) error {
 	list, err := cl.Stores(ctx, "")
 	if err != nil {
 		return err
@@ -42,7 +43,7 @@ func compareStoreViews(ctx context.Context, cl *client.Client) error {
 	}
 	var wrong []error
 	for _, s := range list.Value {
-		if err := errors.Join(compareStoreState(status, s), compareReplicas(status, s)); err != nil {
+		if err := errors.Join(compareStoreState(status, s), compareReplicas(status, s, sharers)); err != nil {
 			wrong = append(wrong, fmt.Errorf("store %s/%s is %s, but %w", s.Region, s.Name, s.Label(), err))
 		}
 	}
@@ -72,11 +73,14 @@ func compareStoreState(status v1.Status, s v1.StoreStatus) error {
 	return nil
 }
 
-func compareReplicas(status v1.Status, s v1.StoreStatus) error {
+func compareReplicas(status v1.Status, s v1.StoreStatus, sharers []string) error {
 	readable := s.State == "ok" || s.State == "full"
+	unguarded, elsewhere := map[string]string{}, map[string]bool{} // by disk, which versions can share
 	for _, version := range status.Versions {
 		name := version.Gallery + "/" + version.Image + "/" + version.Name
-		here, elsewhere := map[string]bool{}, map[string]bool{} // by disk
+		guarded := slices.ContainsFunc(s.LastCopies, func(last string) bool {
+			return strings.Contains(strings.Replace(last, "/@", "/", 1), name) // a status omits the mark of an application
+		})
 		for _, region := range version.Regions {
 			for _, r := range region.Replicas {
 				servable := r.State == "Completed" || r.State == "Retiring"
@@ -86,21 +90,34 @@ func compareReplicas(status v1.Status, s v1.StoreStatus) error {
 					elsewhere[r.Disk] = elsewhere[r.Disk] || servable
 				case servable && !readable, outage && readable:
 					return fmt.Errorf("its replica of %s is %s %s", name, r.State, r.Reason)
-				case servable || outage:
-					here[r.Disk] = true
+				case (servable || outage) && !guarded && !slices.Contains(sharers, name):
+					unguarded[r.Disk] = name
 				}
 			}
 		}
-		guarded := slices.ContainsFunc(s.LastCopies, func(last string) bool {
-			return strings.Contains(strings.Replace(last, "/@", "/", 1), name) // a status omits the mark of an application
-		})
-		for disk := range here {
-			if !elsewhere[disk] && !guarded {
-				return fmt.Errorf("%s has no other readable replica, and is not among the last copies %v", name, s.LastCopies)
-			}
+	}
+	for disk, name := range unguarded {
+		if !elsewhere[disk] {
+			return fmt.Errorf("%s has no other readable replica, and is not among the last copies %v", name, s.LastCopies)
 		}
 	}
 	return nil
+}
+
+// A copy of a version shares its disk, so the copy's replicas serve the original too.
+func TestCopyInAnotherRegionIsNoLastCopy(t *testing.T) {
+	version := func(name, region string) v1.VersionStatus {
+		replicas := []v1.Replica{{Disk: "d", Store: "main", State: "Completed"}}
+		return v1.VersionStatus{Gallery: "g", Image: "i", Name: name, Regions: []v1.RegionStatus{{Region: region, Replicas: replicas}}}
+	}
+	store := v1.StoreStatus{Region: "a", Store: v1.Store{Name: "main", State: "ok"}}
+	original, duplicate := version("1.0.0", "a"), version("2.0.0", "b")
+	if compareReplicas(v1.Status{Versions: []v1.VersionStatus{original}}, store, nil) == nil {
+		t.Error("an unguarded last copy is accepted")
+	}
+	if err := compareReplicas(v1.Status{Versions: []v1.VersionStatus{original, duplicate}}, store, nil); err != nil {
+		t.Error(err)
+	}
 }
 
 // Each fault of a store shows as one state in all views, and the guard of a removal follows that state. Region b has 2
