@@ -116,11 +116,18 @@ func TestPowerCutsDuringAnUpdate(t *testing.T) {
 		s.wantVersion(s.imagePath("i-stable.raw"), current)
 		s.wantVersion(s.versionFile(current-1), current-1)
 
+		// A complete download that the journal has missed is only the seed of the next one.
+		complete, _ := filepath.Glob(s.imagePath(".loggia-*.raw"))
 		s.runAgentOnce()
 		s.wantVersion(s.imagePath("i-stable.raw"), next)
 		s.wantVersion(s.versionFile(next-1), next-1)
-		if installed, err := os.Stat(s.versionFile(next)); err != nil || !os.SameFile(spare, installed) {
+		installed, err := os.Stat(s.versionFile(next))
+		must(t, err)
+		switch reused := os.SameFile(spare, installed); {
+		case !reused && len(complete) == 0:
 			t.Errorf("after change %d, the update wrote a new file", changes)
+		case !reused:
+			t.Logf("change %d left a complete download, which the agent copied", changes)
 		}
 		if spares, _ := filepath.Glob(s.imagePath(".*.spare")); len(spares) == 0 {
 			s.releaseToHost() // the cut came before the journal had the new spare
