@@ -121,12 +121,17 @@ func TestFlagsAndAliases(t *testing.T) {
 // acceptedDifferences are patterns for "RUN | STEP | LOST FACT".
 type acceptedDifferences []*regexp.Regexp
 
-func readAccepted(t *testing.T) (accepted acceptedDifferences) {
+func checkInChangelog(t *testing.T, p paragraph) {
+	t.Helper()
 	newest := strings.Split(read(t, repository+"/CHANGELOG.md"), "\n## ")[1]
+	if len(p["changelog"]) != 1 || !strings.Contains(newest, p["changelog"][0]) {
+		t.Errorf("the changelog's newest section lacks the entry of the difference %q", p)
+	}
+}
+
+func readAccepted(t *testing.T) (accepted acceptedDifferences) {
 	for _, p := range paragraphs(read(t, "testdata/accepted.txt")) {
-		if len(p["changelog"]) != 1 || !strings.Contains(newest, p["changelog"][0]) {
-			t.Errorf("the changelog's newest section lacks the entry of the accepted difference %q", p)
-		}
+		checkInChangelog(t, p)
 		for _, pattern := range p["lost"] {
 			accepted = append(accepted, regexp.MustCompile(pattern))
 		}
