@@ -4,6 +4,7 @@ package hosts
 
 import (
 	"context"
+	"encoding/base64"
 	"flag"
 	"fmt"
 	"hash/fnv"
@@ -76,7 +77,10 @@ func startCluster(t *testing.T) *cluster {
 		t.Fatal("-loggia is not set: use make test-hosts")
 	}
 	dir := t.TempDir()
-	lab, err := clusterlab.New(t.Context(), clusterlab.Options{Loggia: *binary, Dir: dir, Regions: []string{region}})
+	keyFile := filepath.Join(dir, "encryption.key")
+	must(t, os.WriteFile(keyFile, []byte(base64.StdEncoding.EncodeToString(make([]byte, 32))), 0o600))
+	lab, err := clusterlab.New(t.Context(), clusterlab.Options{Loggia: *binary, Dir: dir, Regions: []string{region},
+		Config: "encryption: {key_file: " + keyFile + "}\n"})
 	must(t, err)
 	t.Cleanup(func() { _ = lab.Close() })
 	c := &cluster{lab, dir}
