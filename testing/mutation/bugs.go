@@ -10,7 +10,7 @@ type bug struct {
 	pkg   string // the package whose tests must catch it
 	tests string // a pattern for go test -run
 
-	violates string // for the simulation: the start of the failure that it must report
+	violates string // for the simulation: a pattern for the failure that it must report
 	often    string // for the simulation: a pattern for the operations that reach the bug, which then run more often
 }
 

@@ -34,8 +34,9 @@ var calmBugs = []bug{
 		violates: "data crosses a link once",
 		right:    "r.idle = min(time.Since(j.advanced), time.Since(store.Ended))",
 		wrong:    "r.idle = time.Since(j.advanced)\nif j.stopped != nil { time.AfterFunc(20*time.Second, j.discard) }"},
-	{name: "a slow store's packs hold up a small release", file: "node/memory.go", violates: "a small release waits",
-		right: "m.packs.SetReserve(packReserve)", wrong: "_ = packReserve"},
+	{name: "a slow store's packs hold up a small release", file: "node/memory.go",
+		violates: "a small release waits|ordinary work completes: upload", // its replication or its publish
+		right:    "m.packs.SetReserve(packReserve)", wrong: "_ = packReserve"},
 	{name: "the links of a crashed node count as failed", file: "node/member/inquiry.go", violates: "but not link-down",
 		right: "return failed && r.Links.Link(from, to).State == links.Down",
 		wrong: "link := r.Links.Link(from, to)\nreturn link.State == links.Down && (failed || time.Since(link.Since) >= linkDelay)"},

@@ -162,7 +162,7 @@ func (b *bug) writeOverlay(dir string) (string, error) {
 func (b *bug) failedTest(out string) (string, error) {
 	test := regexp.MustCompile(`--- FAIL: (\S+)`).FindStringSubmatch(out)
 	switch {
-	case b.violates != "" && !regexp.MustCompile("violated: .*"+regexp.QuoteMeta(b.violates)).MatchString(out):
+	case b.violates != "" && !regexp.MustCompile("violated: .*("+b.violates+")").MatchString(out):
 		return "", fmt.Errorf("the simulation failed, but not with %q:\n%s", b.violates, out)
 	case test != nil:
 		return test[1], nil
