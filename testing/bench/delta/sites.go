@@ -61,7 +61,7 @@ func withOptions(ctx context.Context, dir string, o clusterlab.Options, job func
 }
 
 func (s sites) publish(ctx context.Context, region, file, version string) error {
-	_, err := s.Run(ctx, io.Discard, region, "publish", file, version, "--wait", "local")
+	_, err := s.Run(ctx, io.Discard, region, "publish", file, version, "--regions", region, "--wait", "local")
 	return err
 }
 

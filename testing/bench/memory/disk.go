@@ -101,7 +101,7 @@ func (b *bench) measured(ctx context.Context, gib int64, job, region string, arg
 func version(number string) string { return "memory/disk/" + number }
 
 func (b *bench) publish(ctx context.Context, gib int64, job, file, number string) error {
-	return b.measured(ctx, gib, job, regionA, "publish", file, version(number), "--wait", "local")
+	return b.measured(ctx, gib, job, regionA, "publish", file, version(number), "--regions", regionA, "--wait", "local")
 }
 
 func (b *bench) replicate(ctx context.Context, gib int64, job, number string) error {

@@ -119,7 +119,7 @@ func (r largeRun) publishCopies(ctx context.Context, job, image, number string) 
 	if err != nil {
 		return written, err
 	}
-	return written, errors.Join(r.command(ctx, job, "publish", file, version(number), "--wait", "local"), os.Remove(file))
+	return written, errors.Join(r.command(ctx, job, "publish", file, version(number), "--regions", regionA, "--wait", "local"), os.Remove(file))
 }
 
 func (r largeRun) replicateVersion(ctx context.Context, job, number string) error {

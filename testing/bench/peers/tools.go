@@ -35,7 +35,7 @@ var allTools = []tool{
 	{Name: loggia, version: `"$LOGGIA" --version`,
 		supportChecks: map[string]string{pullNode: `"$LOGGIA" pull --help | grep -c -- --links`},
 		steps: map[string]string{
-			publish:   `"$LOGGIA" publish "$IMAGE" peers/image/$NUMBER --wait local`,
+			publish:   `"$LOGGIA" publish "$IMAGE" peers/image/$NUMBER --regions a --wait local`,
 			replicate: `"$LOGGIA" version update peers/image/$NUMBER --regions a,b --wait all`,
 			pull:      `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT"`,
 			pullSeed:  `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT" --seed "$SEED"`,

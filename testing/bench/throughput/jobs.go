@@ -186,7 +186,8 @@ func (b *bench) cpu() (time.Duration, error) {
 }
 
 func (b *bench) publish(image, number string) error {
-	return b.measure("publish "+image, image, home, []string{"publish", b.image(image), "bench/image/" + number, "--wait", "local"})
+	args := []string{"publish", b.image(image), "bench/image/" + number, "--regions", home, "--wait", "local"}
+	return b.measure("publish "+image, image, home, args)
 }
 
 func (b *bench) replicate(image, number string) error {
