@@ -74,6 +74,9 @@ func TestQEMUGPTForBIOS(t *testing.T) {
 	runScript(t, u, dir, `
 		printf 'label: gpt\nsize=1MiB, type=21686148-6449-6E6F-744E-656564454649\ntype=linux\n' | /sbin/sfdisk -q --wipe never disk.raw
 		loggia boot-test disk.raw --emulate --no-network --memory 128MiB | grep 'passed.*BIOS'
+		loggia publish disk.raw g/bios/1.0.0
+		loggia boot-test g/bios/1.0.0 --emulate --no-network --memory 128MiB | grep 'passed.*BIOS'
+		loggia image create g/uefi --generation V2
 		loggia publish disk.raw g/uefi/1.0.0 2>&1 | grep -e '--generation V1'
 		loggia boot-test g/uefi/1.0.0 --emulate --memory 256MiB 2>errors || test $? = 9
 		grep 'needs --generation V1' errors`)
