@@ -68,7 +68,7 @@ func TestQEMUImages(t *testing.T) {
 	)
 	for _, c := range []struct{ name, arguments, change, flags, lastLine string }{
 		{"BIOS", plainDebian, "", "", passed + "a login prompt"},
-		{"UEFI", plainDebian, wipeLoader + `/sbin/sfdisk --no-tell-kernel --part-type "$disk" 1 ef`, "", passed + "a login prompt"},
+		{"UEFI", plainDebian, wipeLoader + `/sbin/sfdisk --no-tell-kernel --part-type "$disk" 1 ef`, "--generation V2", passed + "a login prompt"},
 		{"cloud-init", noSSH, "", "", passed + "the end of cloud-init"},
 		{"no serial console", noCloudInit, "", "", passed + "a response from SSH"},
 		{"no boot loader", plainDebian, wipeLoader, "--timeout 20s", nothing},
@@ -103,8 +103,8 @@ func TestQEMUImages(t *testing.T) {
 				runs, code = *soundRuns, 0
 			}
 			disk, screen := debianVariant(t, filepath.Join(dir, "disk.raw"), c.arguments, c.change), filepath.Join(dir, "screen.png")
-			for range runs {
-				cmd := user{environment(dir)}.command(append(strings.Fields("boot-test --emulate --timeout 15m "+c.flags),
+			for range runs { // the image also has a loader for UEFI, which would be the default
+				cmd := user{environment(dir)}.command(append(strings.Fields("boot-test --emulate --timeout 15m --generation V1 "+c.flags),
 					disk, "--screenshot", screen)...)
 				out, err := cmd.CombinedOutput()
 				t.Logf("%s", out)
