@@ -152,6 +152,7 @@ func TestRebinding(t *testing.T) {
 	}))
 	srv.Listener.Close()
 	srv.Listener = allowed
+	srv.Config.SetKeepAlivesEnabled(false) // an open connection still leads to the checked address, so each request must dial
 	srv.Start()
 	defer srv.Close()
 
@@ -168,7 +169,6 @@ func TestRebinding(t *testing.T) {
 		t.Fatalf("while the name leads to an allowed address: %v", err)
 	}
 	answer.Store(&[4]byte{127, 0, 0, 1})
-	c.Close() // forces a new dial; open connections still lead to the checked address
 	if _, err := f.ReadAt(make([]byte, 9), 0); !errors.Is(err, ErrForbidden) {
 		t.Errorf("got %v, want %v", err, ErrForbidden)
 	}
