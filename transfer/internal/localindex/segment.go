@@ -97,7 +97,9 @@ func (s *segment) ReadAt(b []byte, off int64) (int, error) {
 		case err == nil:
 			return n, nil
 		case !errors.Is(err, os.ErrClosed):
+			s.verifying.Lock()
 			s.distrustFile()
+			s.verifying.Unlock()
 			failures++
 			if failures > 1 {
 				return 0, s.lost(err)
@@ -131,6 +133,7 @@ func (s *segment) verify(f *os.File, info fs.FileInfo, hash func(io.Reader) erro
 	return nil
 }
 
+// distrustFile makes the next read verify the file. The caller must hold s.verifying, or an earlier check could undo it.
 func (s *segment) distrustFile() {
 	s.verified.Store(nil)
 	s.rejected.Store(true)

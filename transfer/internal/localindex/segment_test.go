@@ -33,6 +33,37 @@ func TestFileThatBecomesCorruptInUseIsReplaced(t *testing.T) {
 	g.compare(l, idOf(40), nil)
 }
 
+// The builder has hashed the intact file, and records that only after a reader has found the damage.
+func TestFileThatBecomesCorruptWhileItIsScannedIsReplaced(t *testing.T) {
+	g := newRig(t)
+	ref := g.publish(1, g.r.Uint64)
+	s := g.open([]Ref{ref}).segments[0]
+	want, err := os.ReadFile(g.Path(ref.ID))
+	g.must(err)
+	f, err := os.Open(g.Path(ref.ID))
+	g.must(err)
+	defer f.Close()
+	info, err := f.Stat()
+	g.must(err)
+
+	got, read := make([]byte, len(want)), make(chan error)
+	s.verifying.Lock()
+	g.must(s.verify(f, info, func(r io.Reader) error {
+		hashed := index.Verify(r, s.id)
+		g.flipBit(f.Name())
+		go func() {
+			_, err := s.ReadAt(got, 0)
+			read <- err
+		}()
+		time.Sleep(50 * time.Millisecond) // a slower reader passes too
+		return hashed
+	}))
+	s.verifying.Unlock()
+	if err := <-read; err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the read failed or returned other bytes: %v", err)
+	}
+}
+
 func TestReadReturnsOnlyVerifiedBytes(t *testing.T) {
 	g := newRig(t)
 	ref := g.publish(600, g.r.Uint64) // more than one read buffer
