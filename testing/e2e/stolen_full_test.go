@@ -167,7 +167,7 @@ func followStolenPage(t *testing.T, way, releasedAgent string) {
 	in.rejoin(page)
 	oldClient := in.balanced().with("LOGGIA_CACERT=" + in.file("first.crt"))
 	oldClient.ok(t, "members")
-	thief.checkUseless(t, s, way == "restore")
+	thief.checkUseless(t, s, true)
 
 	// Steps 6 and 7
 	within(t, 3*time.Minute, "the agents to learn the new CA", func() error {
