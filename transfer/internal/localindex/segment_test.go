@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,13 +57,26 @@ func TestFileThatBecomesCorruptWhileItIsScannedIsReplaced(t *testing.T) {
 			_, err := s.ReadAt(got, 0)
 			read <- err
 		}()
-		time.Sleep(50 * time.Millisecond) // a slower reader passes too
+		for !readWaitsForLock() {
+			runtime.Gosched()
+		}
 		return hashed
 	}))
 	s.verifying.Unlock()
 	if err := <-read; err != nil || !bytes.Equal(got, want) {
 		t.Errorf("the read failed or returned other bytes: %v", err)
 	}
+}
+
+// readWaitsForLock reads the goroutines' stacks, because synctest does not wait for a mutex.
+func readWaitsForLock() bool {
+	stacks := make([]byte, 1<<20)
+	for stack := range strings.SplitSeq(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
+		if strings.Contains(stack, "[sync.Mutex.Lock") && strings.Contains(stack, "(*segment).ReadAt") {
+			return true
+		}
+	}
+	return false
 }
 
 func TestReadReturnsOnlyVerifiedBytes(t *testing.T) {
