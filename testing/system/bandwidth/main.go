@@ -110,6 +110,9 @@ func (l *lab) publish(mib int64, number, at string, regions string) (string, err
 	if _, err := io.CopyN(cipher.StreamWriter{S: cipher.NewCTR(block, make([]byte, 16)), W: f}, zeros{}, mib<<20); err != nil {
 		return "", err
 	}
+	if err := f.Close(); err != nil { // publish refuses a file that is open for writing
+		return "", err
+	}
 	name := "pace/disk/" + number
 	return name, l.do(at, "publish", file, name, "--regions", regions, "--wait", "local", "--base", "")
 }
