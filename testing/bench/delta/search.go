@@ -87,20 +87,16 @@ const (
 
 // largeUntrimmed appends a patched copy of each program, and changes a sector in every span.
 func (b *bench) largeUntrimmed(ctx context.Context, dir string) error {
-	f, err := os.Create(filepath.Join(dir, "disk.raw"))
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if err := fillLarge(f); err != nil {
+	disk := filepath.Join(dir, "disk.raw")
+	if err := editFile(disk, fillLarge); err != nil {
 		return err
 	}
 	o := clusterlab.Options{Loggia: b.loggia, Config: "deltas: {mode: always}\n", MemoryCap: clusterlab.MemoryCap(512<<20, &b.Verdicts)}
 	return withOptions(ctx, dir, o, func(s sites) error {
-		if _, err := s.Run(ctx, io.Discard, source, "publish", f.Name(), oldVersion, "--regions", source+","+target); err != nil {
+		if _, err := s.Run(ctx, io.Discard, source, "publish", disk, oldVersion, "--regions", source+","+target); err != nil {
 			return err
 		}
-		if err := errors.Join(updateLarge(f), s.publish(ctx, source, f.Name(), newVersion)); err != nil {
+		if err := errors.Join(editFile(disk, updateLarge), s.publish(ctx, source, disk, newVersion)); err != nil {
 			return err
 		}
 		r, err := s.replicate(ctx, newVersion, source, target)
@@ -110,6 +106,15 @@ func (b *bench) largeUntrimmed(ctx context.Context, dir string) error {
 		}
 		return err
 	})
+}
+
+// editFile closes the file after the edit, because publish refuses one that is open for writing.
+func editFile(path string, edit func(*os.File) error) error {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(edit(f), f.Close())
 }
 
 // fillLarge writes data that compresses well, so that the stores stay small. A counter makes all chunks differ.
@@ -137,6 +142,7 @@ func fillLarge(f *os.File) error {
 
 func updateLarge(f *os.File) (err error) {
 	program := make([]byte, programBytes)
+	_, err = f.Seek(0, io.SeekEnd)
 	for n := int64(0); n < largeSpans && err == nil; n++ {
 		_, err = f.WriteAt([]byte("a new time stamp"), n*spanBytes+spanBytes/2)
 		if err != nil || n%programEvery != 0 {
