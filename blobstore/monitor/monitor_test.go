@@ -133,7 +133,7 @@ func TestBriefFaultsLeaveNoVerdict(t *testing.T) {
 	}
 }
 
-// An object is at fault if a similar one can be read, or if there is none.
+// An object is at fault only if a similar one can be read.
 func TestObjectOrStore(t *testing.T) {
 	const otherTenant = "e/1/p/1/c"
 	for name, c := range map[string]struct {
@@ -145,7 +145,7 @@ func TestObjectOrStore(t *testing.T) {
 		"all packs":                 {[]string{pack, otherPack, otherTenant}, "/p/", false},
 		"the only pack of a tenant": {[]string{pack, otherTenant}, pack, true},
 		"all packs of a tenant":     {[]string{pack, otherPack, otherTenant}, "d/1/p/", true},
-		"the only pack":             {[]string{pack}, pack, true},
+		"the only pack":             {[]string{pack}, pack, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m, store, _ := start(t, c.packs...)
@@ -154,31 +154,6 @@ func TestObjectOrStore(t *testing.T) {
 			err := m.CheckReads(t.Context())
 			if time.Sleep(time.Minute); err == nil != c.storeWorks || m.Verdict().Reads == nil != c.storeWorks {
 				t.Errorf("%s: the check says %v, and the verdict %+v", name, err, m.Verdict().Reads)
-			}
-		})
-	}
-}
-
-func TestOnlyObjectCanShowFaultOfStore(t *testing.T) {
-	for name, c := range map[string]struct {
-		rules []faults.Rule
-		want  Cause
-	}{
-		"denied":      {[]faults.Rule{{Op: faults.Get, Prefix: pack, Err: blobstore.ErrForbidden}}, Denied},
-		"no response": {[]faults.Rule{{Op: faults.Get, Prefix: pack, Delay: time.Hour}}, Silent},
-		"throttled":   {[]faults.Rule{{Op: faults.Get, Prefix: pack, Err: blobstore.ErrThrottled}}, Slow},
-		"no listing": {[]faults.Rule{
-			{Op: faults.Get, Prefix: pack, Err: blobstore.ErrUnavailable}, {Op: faults.List, Err: blobstore.ErrUnavailable},
-		}, Failing},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			m, store, _ := start(t, pack)
-			for _, rule := range c.rules {
-				store.Add(rule)
-			}
-			read(t.Context(), m, pack)
-			if time.Sleep(time.Minute); causeIn(m.Verdict().Reads) != c.want {
-				t.Errorf("%s: got %+v, want %q", name, m.Verdict().Reads, c.want)
 			}
 		})
 	}

@@ -127,17 +127,13 @@ func (m *Monitor) probeReads(ctx context.Context, r Request) error {
 }
 
 // tryObject returns the error of reading an object, unless a control can be read. One bad object is not the store's fault.
-// That also holds for an unavailable object without controls, because a store that is judged down never gets one.
 func (m *Monitor) tryObject(ctx context.Context, key string) error {
 	size, err := m.tryRead(ctx, key, noRetries)
 	if !blamesStore(err) {
 		return nil
 	}
-	alone := true
 	for _, prefix := range []string{path.Dir(path.Dir(key)) + "/", ""} { // the object's repository, and then the store
-		controls, listed := m.controls(ctx, prefix, key, size/2)
-		alone = alone && listed && len(controls) == 0
-		for _, control := range controls {
+		for _, control := range m.controls(ctx, prefix, key, size/2) {
 			_, failed := m.tryRead(ctx, control, noRetries)
 			if failed == nil {
 				return nil
@@ -147,15 +143,11 @@ func (m *Monitor) tryObject(ctx context.Context, key string) error {
 			}
 		}
 	}
-	if alone && causeOf(err) == Failing && blobstore.KindOf(err) == blobstore.KindUnavailable {
-		return nil
-	}
 	return err
 }
 
-// controls returns the first and the last other object of the same kind and of minSize bytes in a listing, and whether
-// the listing worked.
-func (m *Monitor) controls(ctx context.Context, prefix, key string, minSize int64) ([]string, bool) {
+// controls returns the first and the last other object of the same kind and of minSize bytes in a listing.
+func (m *Monitor) controls(ctx context.Context, prefix, key string, minSize int64) []string {
 	var similar []string
 	listed := 0
 	err := m.within(ctx, readProbeTimeout, func(ctx context.Context) error {
@@ -171,9 +163,9 @@ func (m *Monitor) controls(ctx context.Context, prefix, key string, minSize int6
 		})
 	})
 	if err != nil && !errors.Is(err, errListed) {
-		return nil, false
+		return nil
 	}
-	return similar, true
+	return similar
 }
 
 // tryRead reads the start of an object. It returns how many bytes it requested, or 0 if the object's size is unknown.
