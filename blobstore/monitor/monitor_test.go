@@ -159,6 +159,20 @@ func TestObjectOrStore(t *testing.T) {
 	}
 }
 
+func TestOptionalObjectIsNoFaultOfTheStore(t *testing.T) {
+	for unreadable, want := range map[string]Cause{pack: "", "": Failing} {
+		synctest.Test(t, func(t *testing.T) {
+			m, store, _ := start(t, pack)
+			store.Add(faults.Rule{Op: faults.Get, Prefix: unreadable, Err: blobstore.ErrUnavailable})
+			read(Optional(t.Context()), m, pack)
+			err := m.CheckReads(t.Context())
+			if time.Sleep(time.Minute); err == nil != (want == "") || causeIn(m.Verdict().Reads) != want {
+				t.Errorf("prefix %q: the check says %v, and the verdict %+v", unreadable, err, m.Verdict().Reads)
+			}
+		})
+	}
+}
+
 // frozenStore ignores contexts, as a hung network file system does.
 type frozenStore struct {
 	blobstore.Store

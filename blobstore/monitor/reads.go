@@ -56,10 +56,18 @@ func (m *Monitor) CheckReads(ctx context.Context) error {
 	return nil
 }
 
+type optionalKey struct{}
+
+// Optional marks reads of objects that the caller can do without. If one fails, the probes read only the identity. The
+// object may have no control, and a store that is judged down never gets one.
+func Optional(ctx context.Context) context.Context {
+	return context.WithValue(ctx, optionalKey{}, true)
+}
+
 // Get implements blobstore.Store.
 func (m *Monitor) Get(ctx context.Context, key string, off, n int64) (_ io.ReadCloser, err error) {
 	r := &watchedRead{m: m, credit: slowRead}
-	if kindOf(key) != "" {
+	if kindOf(key) != "" && ctx.Value(optionalKey{}) == nil {
 		r.object = key
 	}
 	began := time.Now()

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/blobstore"
+	"loggia/blobstore/monitor"
 	"loggia/internal/uncached"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -112,6 +113,7 @@ func (w *Writer) adoptPack(ctx context.Context, kind pack.Kind, epoch uint64, in
 		return Adopted{Bad: 1}, nil
 	}
 	p := index.Pack{Kind: kind, Epoch: epoch, ID: id, Size: info.Size}
+	ctx = monitor.Optional(ctx)
 	dir, err := w.repo.ReadDirectory(uncached.Require(ctx), p)
 	if err == nil && !w.opts.AdoptUnverified {
 		err = w.repo.verifyLeftover(ctx, p, dir)

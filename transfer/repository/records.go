@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"loggia/blobstore"
+	"loggia/blobstore/monitor"
 	"loggia/internal/digest"
 )
 
@@ -144,7 +145,7 @@ func (r *Repository) Checkpoints(ctx context.Context, epoch uint64, fn func(seq 
 			return fmt.Errorf("%w: %q", ErrKey, info.Key)
 		}
 		r.requests.Add(1)
-		data, err := readAll(ctx, r.Store, info.Key, maxCheckpoint)
+		data, err := readAll(monitor.Optional(ctx), r.Store, info.Key, maxCheckpoint)
 		switch {
 		case err == nil:
 			return fn(seq, data)
