@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,7 +71,7 @@ type Verdict struct {
 type Options struct {
 	IdentityKey string // a small object that exists; reading it tells an outage from a failure of some requests
 	ProbeKey    string // the object that probes write and delete
-	// Metadata is a prefix of keys whose writes prove nothing about the writes of image data.
+	// Metadata is a prefix of keys whose reads and writes prove nothing about those of image data.
 	Metadata string
 	Changed  func() // called when a fault begins, changes or ends; it must not block or call the Monitor; may be nil
 }
@@ -122,6 +123,10 @@ func Of(s blobstore.Store) *Monitor {
 
 // Unwrap returns the store below.
 func (m *Monitor) Unwrap() blobstore.Store { return m.Store }
+
+func (m *Monitor) isMetadata(key string) bool {
+	return m.o.Metadata != "" && strings.HasPrefix(key, m.o.Metadata)
+}
 
 // Run probes the store whenever it is suspect, until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {

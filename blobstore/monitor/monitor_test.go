@@ -33,7 +33,7 @@ func start(t *testing.T, packs ...string) (*Monitor, *faults.Store, *atomic.Int6
 		t.Fatal(err)
 	}
 	changes := new(atomic.Int64)
-	m := New(store, Options{IdentityKey: identity, ProbeKey: "probe/write", Changed: func() { changes.Add(1) }})
+	m := New(store, Options{IdentityKey: identity, ProbeKey: "probe/write", Metadata: "catalog/", Changed: func() { changes.Add(1) }})
 	go m.Run(t.Context())
 	return m, store, changes
 }
@@ -135,9 +135,9 @@ func TestBriefFaultsLeaveNoVerdict(t *testing.T) {
 
 // An object is at fault only if a similar one can be read.
 func TestObjectOrStore(t *testing.T) {
-	const otherTenant = "e/1/p/1/c"
+	const otherTenant, segment, otherSegment, entry = "e/1/p/1/c", "d/1/i/1/s", "d/1/i/2/t", "catalog/c/head/d/e"
 	for name, c := range map[string]struct {
-		packs      []string
+		objects    []string // the first is read
 		unreadable string
 		storeWorks bool
 	}{
@@ -146,11 +146,15 @@ func TestObjectOrStore(t *testing.T) {
 		"the only pack of a tenant": {[]string{pack, otherTenant}, pack, true},
 		"all packs of a tenant":     {[]string{pack, otherPack, otherTenant}, "d/1/p/", true},
 		"the only pack":             {[]string{pack}, pack, false},
+		"the only segment":          {[]string{segment, pack}, segment, true},
+		"it and all packs":          {[]string{segment, pack}, "d/1/", false},
+		"all segments":              {[]string{segment, otherSegment, pack}, "/i/", false},
+		"a catalog entry":           {[]string{entry}, entry, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			m, store, _ := start(t, c.packs...)
+			m, store, _ := start(t, c.objects...)
 			store.Add(faults.Rule{Op: faults.Get, Contains: c.unreadable, Err: blobstore.ErrUnavailable})
-			read(t.Context(), m, pack)
+			read(t.Context(), m, c.objects[0])
 			err := m.CheckReads(t.Context())
 			if time.Sleep(time.Minute); err == nil != c.storeWorks || m.Verdict().Reads == nil != c.storeWorks {
 				t.Errorf("%s: the check says %v, and the verdict %+v", name, err, m.Verdict().Reads)

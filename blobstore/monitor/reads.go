@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,7 @@ const (
 	// readProbeTimeout applies to each object of a probe.
 	readProbeTimeout = slowRead + readProbeSize*time.Second/minReadRate
 	maxListed        = 1000 // objects, in the search for controls
+	dataPacks        = "p"  // see kindOf
 )
 
 var errListed = errors.New("enough objects are listed")
@@ -58,7 +60,7 @@ func (m *Monitor) CheckReads(ctx context.Context) error {
 
 type optionalKey struct{}
 
-// Optional marks reads of objects that the caller can do without. If one fails, the probes read only the identity. The
+// Optional marks reads of objects that the caller can do without. If one fails, the probes do not repeat it. The
 // object may have no control, and a store that is judged down never gets one.
 func Optional(ctx context.Context) context.Context {
 	return context.WithValue(ctx, optionalKey{}, true)
@@ -67,7 +69,7 @@ func Optional(ctx context.Context) context.Context {
 // Get implements blobstore.Store.
 func (m *Monitor) Get(ctx context.Context, key string, off, n int64) (_ io.ReadCloser, err error) {
 	r := &watchedRead{m: m, credit: slowRead}
-	if kindOf(key) != "" && ctx.Value(optionalKey{}) == nil {
+	if kindOf(key) != "" && !m.isMetadata(key) && ctx.Value(optionalKey{}) == nil {
 		r.object = key
 	}
 	began := time.Now()
@@ -135,32 +137,41 @@ func (m *Monitor) probeReads(ctx context.Context, r Request) error {
 }
 
 // tryObject returns the error of reading an object, unless a control can be read. One bad object is not the store's fault.
+// Many stores have a single segment or tree pack. Data packs are the controls of such an object.
 func (m *Monitor) tryObject(ctx context.Context, key string) error {
 	size, err := m.tryRead(ctx, key, noRetries)
 	if !blamesStore(err) {
 		return nil
 	}
-	for _, prefix := range []string{path.Dir(path.Dir(key)) + "/", ""} { // the object's repository, and then the store
-		for _, control := range m.controls(ctx, prefix, key, size/2) {
-			_, failed := m.tryRead(ctx, control, noRetries)
-			if failed == nil {
-				return nil
+	repository := path.Dir(path.Dir(path.Dir(key)))
+	for _, kind := range slices.Compact([]string{kindOf(key), dataPacks}) {
+		found := false
+		for _, prefix := range []string{path.Join(repository, kind) + "/", ""} { // the object's repository, and then the store
+			for _, control := range m.controls(ctx, prefix, kind, key, size/2) {
+				found = true
+				_, failed := m.tryRead(ctx, control, noRetries)
+				if failed == nil {
+					return nil
+				}
+				if cause := causeOf(failed); cause == Silent || cause == Slow {
+					return err // each further control would delay the verdict by a timeout
+				}
 			}
-			if cause := causeOf(failed); cause == Silent || cause == Slow {
-				return err // each further control would delay the verdict by a timeout
-			}
+		}
+		if found {
+			break
 		}
 	}
 	return err
 }
 
-// controls returns the first and the last other object of the same kind and of minSize bytes in a listing.
-func (m *Monitor) controls(ctx context.Context, prefix, key string, minSize int64) []string {
+// controls returns the first and the last object of a kind and of minSize bytes in a listing, other than key.
+func (m *Monitor) controls(ctx context.Context, prefix, kind, key string, minSize int64) []string {
 	var similar []string
 	listed := 0
 	err := m.within(ctx, readProbeTimeout, func(ctx context.Context) error {
 		return m.Store.List(ctx, prefix, "", func(object blobstore.Info) error {
-			if object.Key != key && object.Size >= minSize && kindOf(object.Key) == kindOf(key) {
+			if object.Key != key && object.Size >= minSize && kindOf(object.Key) == kind {
 				similar = append(similar[:min(len(similar), 1)], object.Key)
 			}
 			listed++

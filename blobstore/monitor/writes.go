@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"strings"
 	"time"
 
 	"loggia/blobstore"
@@ -114,7 +113,7 @@ func (m *Monitor) write(parent context.Context, key string, size int, call func(
 	defer m.mu.Unlock()
 	delete(m.pending, ctx)
 	// A failed copy may be the fault of its source.
-	imageData := size > 0 && (m.o.Metadata == "" || !strings.HasPrefix(key, m.o.Metadata))
+	imageData := size > 0 && !m.isMetadata(key)
 	if err == nil && imageData {
 		m.wrote(size)
 	}

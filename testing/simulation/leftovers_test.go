@@ -21,38 +21,56 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
+type objectFault func(s *rot, region string, i blobstore.Info)
+
+func corruptObject(s *rot, region string, i blobstore.Info) {
+	store := s.o.stores[strings.Index("abc", region)]
+	var data []byte
+	s.o.locked(func() { data = store.stored(i.Key) })
+	data[20]++ // within the first frame
+	s.require(store.Store.Put(s.t.Context(), i.Key, data))
+}
+
+func unreadableObject(s *rot, region string, i blobstore.Info) {
+	s.regions[region].store.Add(faults.Rule{Op: faults.Get, Prefix: i.Key, Err: blobstore.ErrUnavailable})
+}
+
+// spoilAll applies a fault to each object of one kind in a region's store.
+func (s *rot) spoilAll(region, kind string, spoil objectFault) {
+	spoiled := 0
+	s.require(s.regions[region].store.Unwrap().List(s.t.Context(), "", "", func(i blobstore.Info) error {
+		if kindOf(i.Key) == kind {
+			spoil(s, region, i)
+			spoiled++
+		}
+		return nil
+	}))
+	if spoiled == 0 {
+		s.t.Fatalf("the store has no object of kind %s", kind)
+	}
+}
+
 // A node is killed during a transfer, and the store then spoils an object that the transfer has left. No index lists that
 // object, so no scrub finds it. The transfer must still complete, and keep what is intact.
 func TestTransfersResumePastBadLeftovers(t *testing.T) {
-	type fault func(s *rot, region string, i blobstore.Info)
-	corrupt := func(s *rot, region string, i blobstore.Info) {
-		store := s.o.stores[strings.Index("abc", region)]
-		var data []byte
-		s.o.locked(func() { data = store.stored(i.Key) })
-		data[20]++ // within the first frame
-		s.require(store.Store.Put(s.t.Context(), i.Key, data))
-	}
-	unreadable := func(s *rot, region string, i blobstore.Info) {
-		s.regions[region].store.Add(faults.Rule{Op: faults.Get, Prefix: i.Key, Err: blobstore.ErrUnavailable})
-	}
 	intact := func(s *rot, region string, _ blobstore.Info) { // the data must not be sent again
 		s.regions[region].store.Add(faults.Rule{Op: faults.Put, Contains: "/p/", Delay: time.Hour})
 	}
 	for _, c := range []struct {
 		name, region, kind string // region a publishes, and region b replicates
-		spoil              fault
+		spoil              objectFault
 	}{
 		{"upload, intact data pack", "a", "p", intact},
-		{"upload, corrupt tree pack", "a", "m", corrupt},
-		{"upload, corrupt data pack", "a", "p", corrupt},
-		{"upload, unreadable tree pack", "a", "m", unreadable},
-		{"upload, unreadable data pack", "a", "p", unreadable},
-		{"upload, unreadable checkpoint", "a", "u", unreadable},
+		{"upload, corrupt tree pack", "a", "m", corruptObject},
+		{"upload, corrupt data pack", "a", "p", corruptObject},
+		{"upload, unreadable tree pack", "a", "m", unreadableObject},
+		{"upload, unreadable data pack", "a", "p", unreadableObject},
+		{"upload, unreadable checkpoint", "a", "u", unreadableObject},
 		{"replication, intact data pack", "b", "p", intact},
-		{"replication, corrupt tree pack", "b", "m", corrupt},
-		{"replication, corrupt data pack", "b", "p", corrupt},
-		{"replication, unreadable tree pack", "b", "m", unreadable},
-		{"replication, unreadable data pack", "b", "p", unreadable},
+		{"replication, corrupt tree pack", "b", "m", corruptObject},
+		{"replication, corrupt data pack", "b", "p", corruptObject},
+		{"replication, unreadable tree pack", "b", "m", unreadableObject},
+		{"replication, unreadable data pack", "b", "p", unreadableObject},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -70,17 +88,7 @@ func TestTransfersResumePastBadLeftovers(t *testing.T) {
 				m := s.nodes[strings.Index("abc", c.region)]
 				s.kill(m) // it has the packs in memory
 				store.Heal()
-				spoiled := 0
-				s.require(store.Unwrap().List(t.Context(), "", "", func(i blobstore.Info) error {
-					if kindOf(i.Key) == c.kind {
-						c.spoil(s, c.region, i)
-						spoiled++
-					}
-					return nil
-				}))
-				if spoiled == 0 {
-					t.Fatalf("the interrupted transfer has left no object of kind %s", c.kind)
-				}
+				s.spoilAll(c.region, c.kind, c.spoil)
 				s.start(m)
 				s.ready(m)
 
@@ -100,6 +108,12 @@ func TestTransfersResumePastBadLeftovers(t *testing.T) {
 
 // Only the client is interrupted, so it returns to a session that is still open.
 func TestResumedSessionVerifiesItsPacks(t *testing.T) {
+	for name, spoil := range map[string]objectFault{"corrupt": corruptObject, "unreadable": unreadableObject} {
+		t.Run(name, func(t *testing.T) { resumeOpenSession(t, spoil) })
+	}
+}
+
+func resumeOpenSession(t *testing.T, spoil objectFault) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
@@ -111,20 +125,8 @@ func TestResumedSessionVerifiesItsPacks(t *testing.T) {
 			s.require(err)
 			return cl.Remote(id).Known(ctx, func(chunk.ID) error { return nil }) // writes the open pack
 		}))
-		store, spoiled := s.o.stores[0].Store, 0
-		s.require(store.List(t.Context(), "", "", func(i blobstore.Info) error {
-			if kindOf(i.Key) != "p" {
-				return nil
-			}
-			var data []byte
-			s.o.locked(func() { data = s.o.stores[0].stored(i.Key) })
-			data[20]++
-			spoiled++
-			return store.Put(t.Context(), i.Key, data)
-		}))
-		if spoiled == 0 {
-			t.Fatal("the upload has left no pack")
-		}
+		s.spoilAll("a", "p", spoil)
+		s.timeout = 5 * time.Minute
 		s.require(s.publishAs(id, d, "a", false))
 		s.require(s.try("a", "pull", func(ctx context.Context, cl *client.Client) error {
 			return s.same(ctx, cl, s.versions[0])

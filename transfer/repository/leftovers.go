@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/blobstore/monitor"
 	"loggia/internal/uncached"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -59,6 +60,7 @@ func (r *Repository) verifyLeftover(ctx context.Context, p index.Pack, dir *pack
 // After ErrDamaged or ErrMissing, a new Writer must adopt the intact ones.
 func (w *Writer) Resume(ctx context.Context) error {
 	w.repo.local.leftovers.expire()
+	ctx = monitor.Optional(ctx)
 	return w.Packs(ctx, func(p index.Pack, _ *pack.Directory) error {
 		dir, err := w.repo.ReadDirectory(uncached.Require(ctx), p)
 		if err != nil {
