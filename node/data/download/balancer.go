@@ -41,6 +41,8 @@ type demand struct {
 	// waitForStore means that the client cannot retry. The read then waits the full timeout for a store that is known
 	// to be down, if no other source has the data.
 	waitForStore bool
+	// mayLeaveRegion means that the caller asks other regions if the read stalls.
+	mayLeaveRegion bool
 }
 
 // balancer assigns reads to replicas by the load and health of their stores.

@@ -91,6 +91,9 @@ func (s *replicaSet) withLocalReplica(ctx context.Context, d demand, read func(c
 		}
 		if !onSeveralStores(left) {
 			timeout = 0 // the store's own timeouts and retries apply
+			if d.mayLeaveRegion && s.reader.readableElsewhere(s.disk) {
+				timeout = maxStallTimeout // the retries of one bad object outlast a client's patience
+			}
 		}
 		stalled := false
 		for len(left) > 0 {

@@ -46,7 +46,8 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 	row := candidates[0].row
 	anyUp := slices.ContainsFunc(candidates, func(c candidate) bool { return repos.Down(c.row.Store) == nil })
 	if anyUp {
-		if err = s.withLocalReplica(ctx, demand{chunks: d.chunks, direct: d.direct}, read); !isOutage(ctx, err) {
+		first := demand{chunks: d.chunks, direct: d.direct, mayLeaveRegion: true}
+		if err = s.withLocalReplica(ctx, first, read); !isOutage(ctx, err) {
 			return err
 		}
 	}
@@ -60,7 +61,8 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 		repos.AwaitIndex(waiting, row.Repository())
 		stop()
 	}
-	if loading || !anyUp || d.waitForStore && !onSeveralStores(candidates) && errors.Is(err, errStalled) {
+	mayReturn := d.waitForStore || repos.Down(row.Store) == nil
+	if loading || !anyUp || mayReturn && !onSeveralStores(candidates) && errors.Is(err, errStalled) {
 		if err = s.withLocalReplica(ctx, d, read); !isOutage(ctx, err) {
 			return err
 		}
