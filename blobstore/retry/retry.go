@@ -73,6 +73,13 @@ func (o Options) Do(ctx context.Context, op, key string, call func() error) erro
 	}
 }
 
+type outageKey struct{}
+
+// OnOutage returns a context whose calls run notify before each retry after ErrUnavailable.
+func OnOutage(ctx context.Context, notify func()) context.Context {
+	return context.WithValue(ctx, outageKey{}, notify)
+}
+
 // budget counts the failures of one call, per kind. It is not safe for concurrent use.
 type budget struct {
 	o       *Options
@@ -100,6 +107,9 @@ func (b *budget) again(ctx context.Context, op string, err error) error {
 	b.total++
 	if w.Attempts()+1 >= policy.Attempts {
 		return err
+	}
+	if notify, ok := ctx.Value(outageKey{}).(func()); ok && kind == blobstore.KindUnavailable {
+		notify()
 	}
 	wait := w.Next()
 	if b.o.Observe != nil {

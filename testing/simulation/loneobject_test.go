@@ -47,19 +47,21 @@ func TestOnlyObjectOfItsKindLeavesItsStoreInService(t *testing.T) {
 	}
 }
 
-// A read that has left a slow object for other regions returns to it if they cannot supply the data.
-func TestSlowObjectIsReadIfNoOtherRegionDelivers(t *testing.T) {
+// A read that started over in another region would take twice as long, and the store would meanwhile be judged down.
+func TestReadStaysWithSlowObjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRot(t, 1)
 		s.prepare()
-		s.require(s.publish(servetest.Solid(s.r, 256<<10), "a", true))
+		for range 3 {
+			s.require(s.publish(servetest.Solid(s.r, 256<<10), "a", true))
+		}
 		s.require(s.within(10*time.Minute, s.whole))
 
 		s.restartIn("b")
-		s.regions["b"].store.Add(faults.Rule{Op: faults.Get, Contains: "/m/", Delay: 15 * time.Second})
+		s.regions["b"].store.Add(faults.Rule{Op: faults.Get, Contains: "/m/", Delay: 14 * time.Second})
 		s.kill(s.nodes[0])
 		s.kill(s.nodes[2])
-		s.timeout = 5 * time.Minute
+		s.timeout = 20 * time.Second
 		s.require(s.try("b", "pull", func(ctx context.Context, cl *client.Client) error {
 			return s.same(ctx, cl, s.versions[0])
 		}))

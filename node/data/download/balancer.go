@@ -43,6 +43,8 @@ type demand struct {
 	waitForStore bool
 	// mayLeaveRegion means that the caller asks other regions if the read stalls.
 	mayLeaveRegion bool
+	// mustFail means that the timeout applies only after a request has failed. A store that is merely slow keeps the read.
+	mustFail bool
 }
 
 // balancer assigns reads to replicas by the load and health of their stores.
@@ -116,7 +118,7 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 		return cmp.Or(order, cmp.Compare(sx.recent, sy.recent))
 	})
 
-	a := &attempt{mu: &b.mu, row: best.row, store: b.stores[best.row.Store], timeout: timeout, cancel: cancel}
+	a := &attempt{mu: &b.mu, row: best.row, store: b.stores[best.row.Store], timeout: timeout, mustFail: d.mustFail, cancel: cancel}
 	if !d.waitForStore {
 		a.repos = b.repos
 	}
@@ -129,9 +131,10 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 
 // attempt is one read from one replica. Only time spent waiting for the store counts as a stall.
 type attempt struct {
-	row     *gallery.Replica
-	timeout time.Duration
-	cancel  context.CancelCauseFunc
+	row      *gallery.Replica
+	timeout  time.Duration
+	mustFail bool // see demand
+	cancel   context.CancelCauseFunc
 	// repos, if set, ends the read early once the cache knows that the replica's store is down.
 	repos *stores.RepositoryCache
 
@@ -141,7 +144,14 @@ type attempt struct {
 	checkedAt   time.Time
 	waits       int
 	silentSince time.Time
+	failed      bool // a request has been retried
 	bytes       int64
+}
+
+func (a *attempt) noteFailure() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.failed = true
 }
 
 // BeginWait implements compose.ReadObserver.
@@ -186,6 +196,9 @@ func (a *attempt) checkStall() {
 	if time.Since(a.store.lastByte) >= stallTimeout {
 		a.store.abortReads()
 		limit = a.timeout
+	}
+	if a.mustFail && !a.failed {
+		limit = 0
 	}
 	if limit > 0 && silence >= limit || silence >= downTimeout && a.repos != nil && a.repos.Down(a.row.Store) != nil {
 		a.cancel(errStalled)

@@ -8,6 +8,7 @@ import (
 
 	"loggia/api/chunks"
 	"loggia/blobstore/compose"
+	"loggia/blobstore/retry"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/transfer/chunk"
@@ -92,7 +93,7 @@ func (s *replicaSet) withLocalReplica(ctx context.Context, d demand, read func(c
 		if !onSeveralStores(left) {
 			timeout = 0 // the store's own timeouts and retries apply
 			if d.mayLeaveRegion && s.reader.readableElsewhere(s.disk) {
-				timeout = maxStallTimeout // the retries of one bad object outlast a client's patience
+				timeout, d.mustFail = maxStallTimeout, true // the retries of one bad object outlast a client's patience
 			}
 		}
 		stalled := false
@@ -120,7 +121,7 @@ func (s *replicaSet) attempt(ctx context.Context, candidates []candidate, d dema
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	a := r.balancer.begin(candidates, d, timeout, cancel)
-	ctx = compose.WithReadObserver(ctx, a)
+	ctx = retry.OnOutage(compose.WithReadObserver(ctx, a), a.noteFailure)
 
 	a.BeginWait() // another caller may be fetching the index
 	local, err := r.openReplica(ctx, s.disk, a.row)
