@@ -19,6 +19,7 @@ import (
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
+	"loggia/node/raftclient"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -41,13 +42,14 @@ type harness struct {
 	probes       atomic.Int64
 	dead         map[gallery.NodeID]bool
 	log          slog.Handler
+	state        raftclient.State // that the loops read
 	loops        []*Loop
 	end          []func()
 }
 
 func newHarness(t *testing.T, nodes int) *harness {
 	r := &harness{Cluster: controllertest.NewCluster(t, time.Now, nodes, command.CurrentVersion), dead: map[gallery.NodeID]bool{}}
-	r.log = slog.DiscardHandler
+	r.log, r.state = slog.DiscardHandler, r.Machine
 	var err error
 	if r.dec, err = codec.NewDecoder(1); err != nil {
 		t.Fatal(err)
@@ -89,7 +91,7 @@ func (r *harness) start(n int) {
 	dir := r.T.TempDir()
 	roster := controllertest.Liveness(func(id gallery.NodeID) bool { return !r.dead[id] }).Roster(node(n))
 	source := &endless{r: r}
-	l := New(Options{Self: node(n), Region: "b", State: r.Machine, Reports: r, Sources: source, Seeds: download.NewSeeds(), Repos: r.repos,
+	l := New(Options{Self: node(n), Region: "b", State: r.state, Reports: r, Sources: source, Seeds: download.NewSeeds(), Repos: r.repos,
 		Live: status.NewRegistry(steady.System{}), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir,
 		Claims: &schedule.Claims{Self: node(n), State: r.Machine, Reports: r}, Uploads: upload.New(upload.Options{}),
 		Limits: r, Nodes: roster, Links: roster.Links, Clock: steady.System{}, Log: slog.New(r.log)})

@@ -87,6 +87,7 @@ type Loop struct {
 
 	mu           sync.Mutex
 	jobs         map[gallery.ReplicaKey]*job
+	jobEnded     bool // since the last step
 	histories    map[gallery.ReplicaKey]*history
 	measurements map[gallery.ReplicaKey]*measurement
 }

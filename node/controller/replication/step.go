@@ -46,6 +46,11 @@ func (l *Loop) scratchShare() int64 { return l.o.Scratch.Budget() / max(1, l.job
 func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.jobEnded { // v may still show that job's lease, which would pass for one from before a restart
+		l.jobEnded = false
+		l.Poke()
+		return l.o.Clock.Now()
+	}
 	for _, j := range l.jobs {
 		l.stopIfOutdated(v, j)
 	}
@@ -172,6 +177,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, r *demand, extra bool, 
 func (l *Loop) end(j *job) {
 	l.mu.Lock()
 	delete(l.jobs, j.row.Key)
+	l.jobEnded = true
 	if m := l.measurements[j.row.Key]; m != nil && m.tally == j.tally {
 		m.stop()
 	}

@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
+	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
 )
 
@@ -111,6 +114,69 @@ func TestLeaseMovesToTheNodeThatReachesTheSource(t *testing.T) {
 		r.publish(2, "")
 		time.Sleep(2 * handoffDelay)
 		r.wantClaims(2, 1, 2)
+	})
+}
+
+// lateState holds each step back after it has taken its view.
+type lateState struct{ raftclient.State }
+
+const stepDelay = 100 * time.Millisecond
+
+func (s lateState) Watched() (*state.View, *state.Watch) {
+	defer time.Sleep(stepDelay)
+	return s.State.Watched()
+}
+
+// endJobsDuringAStep makes each job of the first loop end between the view of a step and its decision. It counts the claims.
+func (r *harness) endJobsDuringAStep() *atomic.Int64 {
+	var claims atomic.Int64
+	r.state = lateState{r.Machine}
+	r.Before = func(c command.Command) {
+		switch c.(type) {
+		case *command.ReplicaClaim:
+			claims.Add(1)
+		case *command.ReplicaRelease, *command.ReplicaFail:
+			time.Sleep(3 * stepDelay)
+			r.loops[0].Poke()
+			time.Sleep(stepDelay / 2)
+		}
+	}
+	return &claims
+}
+
+func TestOldViewDoesNotUndoAHandOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newHarness(t, 2)
+		defer r.stop()
+		r.endJobsDuringAStep()
+		r.silent.Store(true)
+		r.publish(1, "")
+		r.start(1)
+		time.Sleep(time.Second)
+		r.loops[0].o.Links.Failed(node(100), gallery.ErrUnavailable)
+		time.Sleep(stallTime + handoffDelay)
+		r.wantClaims(1)
+		r.start(2)
+		time.Sleep(time.Second)
+		r.wantClaims(2, 1)
+	})
+}
+
+func TestOldViewDoesNotSkipTheBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newHarness(t, 1)
+		defer r.stop()
+		claims := r.endJobsDuringAStep()
+		r.fault = errors.New("the store is down")
+		r.publish(1, "")
+		r.start(1)
+		for r.Replica(1).NextRetry.IsZero() {
+			time.Sleep(stepDelay / 10)
+		}
+		time.Sleep(2 * stepDelay)
+		if got := claims.Load(); got != 1 {
+			t.Errorf("%d claims before the retry is due, want 1", got)
+		}
 	})
 }
 
